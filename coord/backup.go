@@ -290,7 +290,8 @@ func (c *Coord) restoreBackup(ctx context.Context, r io.Reader, name string, key
 		return nil, err
 	}
 	files := &raftnode.Files{State: state, Last: h.Index, Term: h.Term}
-	if f, err = signAndApplyEpoch(f, files, signer, []pinset.EpochMember{{Peer: c.selfPeer(), Vote: pinset.Voter}}, c.selfPeer()); err != nil {
+	f, err = signAndApplyEpoch(f, files, signer, []pinset.EpochMember{{Peer: c.selfPeer(), Vote: pinset.Voter}}, c.selfPeer())
+	if err != nil {
 		return nil, err
 	}
 	if err := applyWithoutRaft(files, c.makeSelfUpdateCommand(state)); err != nil {

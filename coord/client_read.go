@@ -289,7 +289,8 @@ func (cl *Client) Log(ctx context.Context, after uint64, o ReadOptions) iter.Seq
 					yield(Change{}, errors.New("the member's answer is not in order"))
 					return
 				}
-				if after = c.Index; !yield(Change(c), nil) {
+				after = c.Index
+				if !yield(Change(c), nil) {
 					return
 				}
 			}

@@ -94,7 +94,8 @@ func (g *Group) runMemberRepeatedly(ctx context.Context) error {
 			}
 		case why != nil:
 			g.log.Error("this member has stopped", "err", why)
-			if err = g.stayStopped(ctx, why); errors.Is(why, ErrDamaged) {
+			err = g.stayStopped(ctx, why)
+			if errors.Is(why, ErrDamaged) {
 				g.setStopError(nil) // an offlineTask or a new epoch may have replaced the log, so try again
 			}
 		default:

@@ -27,7 +27,8 @@ func (g *Group) watchMembership(ctx context.Context, n *raftnode.Node) error {
 	for {
 		g.leader.MeasureAges(n)
 		g.mu.Lock()
-		if g.leaderless += pulseEvery; n.Leader() != "" {
+		g.leaderless += pulseEvery
+		if n.Leader() != "" {
 			g.leaderless = 0
 		}
 		g.mu.Unlock()

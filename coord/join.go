@@ -309,7 +309,8 @@ func (c *Coord) joinWithRetries(ctx context.Context, t Token, o MemberOptions, i
 	defer cancel()
 	maybeDone := false // true if a member may have accepted the request
 	for range retry.Attempts(election, retry.Plan{Min: retryWait, Max: retryMax}) {
-		if a, err = c.askEachToJoin(ctx, t, r, &maybeDone); !errors.Is(err, ErrNoLeader) {
+		a, err = c.askEachToJoin(ctx, t, r, &maybeDone)
+		if !errors.Is(err, ErrNoLeader) {
 			break
 		}
 	}

@@ -146,7 +146,8 @@ func (b *bootstrapper) markPeerAsked() {
 func (b *bootstrapper) markPeerTried() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.untried--; b.untried == 0 {
+	b.untried--
+	if b.untried == 0 {
 		close(b.tried)
 	}
 }

@@ -43,7 +43,8 @@ type bootstrapIDs struct {
 func compareBootstrapID(dir string, p peer.AddrInfo, replace bool) (was peer.ID, err error) {
 	path, addr := filepath.Join(dir, BootstrapIDsFile), p.Addrs[0].String()
 	saved, _ := osfile.LoadJSON[bootstrapIDs](path, bootstrapIDsBytes) // a damaged file is set aside, and doctor names it
-	if was = saved.IDs[addr]; was == p.ID || (was != "" && !replace) {
+	was = saved.IDs[addr]
+	if was == p.ID || (was != "" && !replace) {
 		return was, nil
 	}
 	ids := map[string]peer.ID{}

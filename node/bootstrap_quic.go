@@ -34,7 +34,8 @@ func (b *bootstrapper) identifyOverTCPOrQUIC(ctx context.Context, a ma.Multiaddr
 	if !manet.IsIPLoopback(a) && !b.Proxy.CoversAddr(a) {
 		trying.Go(func() {
 			<-headStart.Done()
-			if overQUIC.ID = b.askForID(ctx, overQUIC.Addrs[1]); overQUIC.ID != "" {
+			overQUIC.ID = b.askForID(ctx, overQUIC.Addrs[1])
+			if overQUIC.ID != "" {
 				stop()
 			}
 		})

@@ -148,7 +148,8 @@ func (n *Node) startAutoRelay() (err error) {
 		return nil
 	}
 	options := append(n.relayOptions(), autorelay.WithPeerSource(n.findRelayCandidates))
-	if n.autoRelay, err = autorelay.NewAutoRelay(n.host, options...); err != nil {
+	n.autoRelay, err = autorelay.NewAutoRelay(n.host, options...)
+	if err != nil {
 		return fmt.Errorf("look for relays: %w", err)
 	}
 	n.autoRelay.Start()

@@ -41,7 +41,8 @@ func openListeners(on network.Network, addrs []ma.Multiaddr, home *home.Home, lo
 		}
 	}
 	log.Warn("listen port is taken, using another for this run", "port", port)
-	if port, err = pickFreePort(); err != nil {
+	port, err = pickFreePort()
+	if err != nil {
 		return err
 	}
 	if err := on.Listen(defaultListenAddrs(port)...); err != nil {

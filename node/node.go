@@ -272,21 +272,25 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 	}
 
 	if cfg.Dir != "" {
-		if n.home, err = home.Open(cfg.Dir); err != nil {
+		n.home, err = home.Open(cfg.Dir)
+		if err != nil {
 			return nil, err
 		}
 		loadPortFile(n.home) // so a peer that does not listen finds the same damage as a daemon
 	}
-	if n.key, err = loadOrCreateKey(cfg.Host, n.home); err != nil {
+	n.key, err = loadOrCreateKey(cfg.Host, n.home)
+	if err != nil {
 		return nil, err
 	}
 
 	n.transports = transports.New(n.key, cfg.Proxy)
-	if n.host, err = n.newHost(); err != nil {
+	n.host, err = n.newHost()
+	if err != nil {
 		return nil, err
 	}
 	n.relayed.watch(n.host.Network())
-	if n.bulk, err = transports.NewBulk(n.host, n.transports, n.streams, n.log); err != nil {
+	n.bulk, err = transports.NewBulk(n.host, n.transports, n.streams, n.log)
+	if err != nil {
 		return nil, err
 	}
 

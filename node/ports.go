@@ -112,7 +112,8 @@ func (p *portForwarder) createOrRenewMappings(ctx context.Context, n *Node) erro
 		p.router = nil // search again, because the router was restarted or the machine has moved
 	}
 	var err error
-	if p.router, p.source, err = p.find(ctx); err == nil {
+	p.router, p.source, err = p.find(ctx)
+	if err == nil {
 		err = p.mapAllPorts(ctx, n)
 	}
 	if err != nil {
@@ -151,7 +152,8 @@ func (p *portForwarder) mapAllPorts(ctx context.Context, n *Node) error {
 		p.mu.Lock()
 		m.Outside = p.open[m]
 		p.mu.Unlock()
-		if m, err = p.mapPort(ctx, m); err != nil {
+		m, err = p.mapPort(ctx, m)
+		if err != nil {
 			return err
 		}
 		p.mu.Lock()

@@ -105,7 +105,8 @@ func (n *Node) DialStream(ctx context.Context, p peer.AddrInfo, proto protocol.I
 	}
 	defer end(&err)
 
-	if p, err = n.Learn(ctx, p); err != nil {
+	p, err = n.Learn(ctx, p)
+	if err != nil {
 		return nil, err
 	}
 	if err := n.connectPeer(ctx, p, n.dht != nil, n.connectWithoutIdentify); err != nil {

@@ -150,7 +150,8 @@ func (n *Node) tryOpenContent(ctx context.Context, p peer.ID, proto protocol.ID,
 		if err == nil {
 			return s, nil
 		}
-		if c = n.bestContentConn(p); c == nil && errors.Is(err, ErrRelayOnly) {
+		c = n.bestContentConn(p)
+		if c == nil && errors.Is(err, ErrRelayOnly) {
 			c = n.switchToContentRelay(ctx, p)
 		}
 		if c == nil {
@@ -166,7 +167,8 @@ func (n *Node) tryOpenContent(ctx context.Context, p peer.ID, proto protocol.ID,
 		if err == nil {
 			return s, nil
 		}
-		if c = n.bestContentConn(p); c == nil || ctx.Err() != nil {
+		c = n.bestContentConn(p)
+		if c == nil || ctx.Err() != nil {
 			return nil, cmp.Or(ctx.Err(), err)
 		}
 	}
@@ -257,7 +259,8 @@ func (n *Node) switchToContentRelay(ctx context.Context, p peer.ID) network.Conn
 	}
 	tried := 0
 	for _, addrs := range others {
-		if tried++; tried > otherRelaysMax || ctx.Err() != nil {
+		tried++
+		if tried > otherRelaysMax || ctx.Err() != nil {
 			break
 		}
 		n.host.Peerstore().ClearAddrs(p)

@@ -112,7 +112,8 @@ func (l *Library) AddMany(ctx context.Context, paths []string, o AddOptions) []A
 func (l *Library) AnnounceMany(ctx context.Context, added []AddOutcome) []Announced {
 	shares := make([]catalog.Key, len(added))
 	for i, a := range added {
-		if shares[i] = a.key; a.Err == nil && a.key == 0 {
+		shares[i] = a.key
+		if a.Err == nil && a.key == 0 {
 			if r, ok, err := l.catalog.ByPath(a.Share.Path); err == nil && ok {
 				shares[i] = r.Key
 			}

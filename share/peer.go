@@ -54,10 +54,12 @@ func Start(ctx context.Context, n node.Config, c Config, parts ...func(*node.Nod
 			p.closeAll()
 		}
 	}()
-	if p.Node, err = node.New(ctx, n); err != nil {
+	p.Node, err = node.New(ctx, n)
+	if err != nil {
 		return nil, err
 	}
-	if p.Library, err = Open(p.Node, c); err != nil {
+	p.Library, err = Open(p.Node, c)
+	if err != nil {
 		return nil, err
 	}
 	for _, open := range parts {

@@ -56,7 +56,8 @@ func (l *Library) SealForPin(ctx context.Context, path string, includeHidden boo
 		if err != nil {
 			return err
 		}
-		if chosen.Check, err = l.newReaderCheck(ctx, path, readers); err != nil {
+		chosen.Check, err = l.newReaderCheck(ctx, path, readers)
+		if err != nil {
 			return err
 		}
 		head, left, err := sealing.SealWithRetries(ctx, path, chosen, w, progress)

@@ -51,7 +51,8 @@ func (s *Server) setAccepting(p peer.ID, req NamesRequest) (entry TrustEntry, er
 	}
 	entry = TrustEntry{Kind: "device", Peer: p}
 	if req.Petname != "" {
-		if entry, err = s.trustOrUntrust("trust", NamesRequest{Who: req.Who, Petname: req.Petname}); err != nil {
+		entry, err = s.trustOrUntrust("trust", NamesRequest{Who: req.Who, Petname: req.Petname})
+		if err != nil {
 			return entry, err
 		}
 	} else if friend, ok := trust.Friend(trust.Petname(p)); ok {

@@ -35,7 +35,8 @@ func (s *Server) describeDevice(r *http.Request) (*Device, error) {
 	}
 	p := s.cfg.Node.ID()
 	if text := r.URL.Query().Get("peer"); text != "" {
-		if p, err = trust.ParsePublisher(text); err != nil {
+		p, err = trust.ParsePublisher(text)
+		if err != nil {
 			return nil, err
 		}
 	}

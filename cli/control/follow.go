@@ -84,7 +84,8 @@ func (s *Server) followDir(r *http.Request, req FollowRequest, out *api.Stream) 
 	}
 	made := ""
 	if req.Dir == "" && what.Name != "" { // Follow refuses requests without a name
-		if made, err = s.folder.NewDir(what.Name); err != nil {
+		made, err = s.folder.NewDir(what.Name)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -222,7 +223,8 @@ const FollowedKeptRemedy = "kept files may be the only copies: move those that y
 // directory may lack files.
 func measureHere(sh share.Share, followed []share.Followed) (size, lacking int64) {
 	for _, f := range followed {
-		if lacking = f.Missing + f.Awaited; f.Dir == sh.Path && sh.Download && lacking > 0 {
+		lacking = f.Missing + f.Awaited
+		if f.Dir == sh.Path && sh.Download && lacking > 0 {
 			return min(sh.Size, f.SizeHere), lacking
 		}
 	}

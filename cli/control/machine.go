@@ -30,7 +30,8 @@ func (s *Server) listenTCP() (err error) {
 		s.tcp, err = s.cfg.Machine.Listen("tcp4", "127.0.0.1:0")
 		return err
 	}
-	if s.tcp, s.taken, err = access.ListenTCP(s.cfg.Home, s.cfg.API); err != nil {
+	s.tcp, s.taken, err = access.ListenTCP(s.cfg.Home, s.cfg.API)
+	if err != nil {
 		return err
 	}
 	s.tcp6 = access.ListenIPv6Loopback(s.tcp)

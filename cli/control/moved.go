@@ -36,7 +36,8 @@ func (s *Server) repointSharesToUserHome(ctx context.Context) {
 			keep = append(keep, earlier)
 		}
 	}
-	if keep = append(keep, present); slices.Equal(keep, saved) {
+	keep = append(keep, present)
+	if slices.Equal(keep, saved) {
 		return
 	}
 	data, _ := json.Marshal(keep) // can't fail: these are strings

@@ -353,8 +353,11 @@ func (b *neighborBrowser) fetchAndReportShares(ctx context.Context, n node.Neigh
 	b.known[n.ID] = line
 	if before == nil {
 		line.State = NeighborJoined
-	} else if line.State = NeighborChanged; line.Problem != "" && line.Problem == before.Problem && line.Blocked == before.Blocked && line.Name == before.Name {
-		return // it was asked again, with the same result
+	} else {
+		line.State = NeighborChanged
+		if line.Problem != "" && line.Problem == before.Problem && line.Blocked == before.Blocked && line.Name == before.Name {
+			return // it was asked again, with the same result
+		}
 	}
 	b.tell(line)
 }

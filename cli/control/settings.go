@@ -124,7 +124,8 @@ func (s *Server) readSettings(r *http.Request) (*Settings, error) {
 func (s *Server) describeSettings(r *http.Request) (now *Settings, err error) {
 	now = &Settings{IPFS: s.cfg.Node.HasIPFS()}
 	if s.cfg.Settings != nil {
-		if now, err = s.cfg.Settings.Read(); err != nil {
+		now, err = s.cfg.Settings.Read()
+		if err != nil {
 			return nil, err
 		}
 	}

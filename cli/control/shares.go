@@ -365,7 +365,8 @@ func (s *Server) listShares(r *http.Request, out *api.Stream) error {
 			Path: sh.Path, State: string(sh.State), Files: sh.Files, Added: sh.Added, Mirrors: sh.Mirrors, Note: sh.Note,
 			Owner: string(sh.Owner.Kind), Watch: s.describeWatchState(sh), Scope: sh.Scope, Kept: s.cfg.Library.Kept(sh.Scope), HeldBack: sh.HeldBack != "",
 			Download: sh.Download, Standing: s.cfg.Library.StandingOf(sh), Until: sh.Term.Until, Hidden: how.Hidden, Exclude: how.Exclude, Problems: api.ProblemsOf(sh)})
-		if out.AbortIfCutOff(); err != nil {
+		out.AbortIfCutOff()
+		if err != nil {
 			return err
 		}
 	}

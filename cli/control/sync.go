@@ -76,7 +76,8 @@ type Syncing struct {
 func NewSyncedDir(f share.Synced) *SyncedDir {
 	d := &SyncedDir{Synced: f}
 	if e := fault.Of(f.Err); e != nil {
-		if d.Kind, d.ProblemKey = e.Kind, e.Kind; e.Key != "" {
+		d.Kind, d.ProblemKey = e.Kind, e.Kind
+		if e.Key != "" {
 			d.ProblemKey, d.ProblemValues = e.Key, e.Values
 		}
 	}
@@ -176,8 +177,10 @@ func (s *Server) joinSyncedFolder(ctx context.Context, req SyncRequest, o share.
 	if err != nil {
 		return f, err
 	}
-	if o.Peers = slices.Concat(link.Peers, peers, s.cfg.Peers); req.Dir == "" {
-		if o.Parent, err = s.folder.MakeOwn(); err != nil {
+	o.Peers = slices.Concat(link.Peers, peers, s.cfg.Peers)
+	if req.Dir == "" {
+		o.Parent, err = s.folder.MakeOwn()
+		if err != nil {
 			return f, err
 		}
 	}

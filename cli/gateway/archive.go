@@ -144,7 +144,8 @@ func (g *Gateway) serveArchive(w http.ResponseWriter, r *http.Request, name shar
 func evaluatePreconditions(r *http.Request, tag string) (status int) {
 	names := func(header string, weak bool) bool {
 		return slices.ContainsFunc(strings.Split(strings.Join(r.Header.Values(header), ","), ","), func(s string) bool {
-			if s = strings.TrimSpace(s); weak {
+			s = strings.TrimSpace(s)
+			if weak {
 				s = strings.TrimPrefix(s, "W/")
 			}
 			return s == tag || s == "*"

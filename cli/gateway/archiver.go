@@ -98,7 +98,8 @@ func (a *archiver) addEntry(p archiveEntry, data func(length uint64) (sum uint32
 	var sum uint32
 	if method == zipDeflated {
 		var err error
-		if sum, err = data(length); err != nil {
+		sum, err = data(length)
+		if err != nil {
 			return err
 		}
 		foot := little.AppendUint32([]byte("PK\x07\x08"), sum)

@@ -41,7 +41,8 @@ func (g *Gateway) List(r *http.Request, m share.Meant) (*Listing, error) {
 	var rows []dirRow
 	seen, more := 0, false
 	err := forEachChild(g.cfg.Library.ReadChildren(r.Context(), m, g.openOptions()), m.Path, func(e dirRow) bool {
-		if seen++; seen <= from {
+		seen++
+		if seen <= from {
 			return true
 		}
 		if len(rows) == pageRows {

@@ -167,7 +167,8 @@ func (g *Gateway) serveRequestedContent(w http.ResponseWriter, r *http.Request, 
 	o := g.openOptions()
 	inside = cmp.Or(strings.TrimSuffix(inside, "/"), r.URL.Query().Get("path"))
 	if inside != "" {
-		if o.Path, err = share.ParsePath(inside); err != nil {
+		o.Path, err = share.ParsePath(inside)
+		if err != nil {
 			return err
 		}
 	}

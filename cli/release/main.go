@@ -90,7 +90,8 @@ func (r *release) run(only string) error {
 		return errors.New("an output directory is needed: go run ./cli/release -o DIR")
 	}
 	var err error
-	if r.root, err = commandOutput("", "go", "list", "-m", "-f", "{{.Dir}}", module); err != nil {
+	r.root, err = commandOutput("", "go", "list", "-m", "-f", "{{.Dir}}", module)
+	if err != nil {
 		return err
 	}
 	if r.version == "" {
@@ -99,10 +100,12 @@ func (r *release) run(only string) error {
 	if strings.ContainsAny(r.version, " \t\n'\"/\\") {
 		return fmt.Errorf("the version %q contains characters that are not allowed in a file name", r.version)
 	}
-	if r.modTime, err = sourceDateEpoch(r.root); err != nil {
+	r.modTime, err = sourceDateEpoch(r.root)
+	if err != nil {
 		return err
 	}
-	if r.out, err = filepath.Abs(r.out); err != nil {
+	r.out, err = filepath.Abs(r.out)
+	if err != nil {
 		return err
 	}
 	if err := os.MkdirAll(r.out, 0o755); err != nil {
@@ -113,7 +116,8 @@ func (r *release) run(only string) error {
 	g.SetLimit(targetsAtOnce)
 	for i, t := range chosen {
 		g.Go(func() (err error) {
-			if made[i], err = r.makeAndCheckTarget(t); err != nil {
+			made[i], err = r.makeAndCheckTarget(t)
+			if err != nil {
 				return fmt.Errorf("%s: %w", t, err)
 			}
 			return nil
@@ -147,7 +151,8 @@ func sourceDateEpoch(root string) (time.Time, error) {
 	text := os.Getenv("SOURCE_DATE_EPOCH")
 	if text == "" {
 		var err error
-		if text, err = commandOutput(root, "git", "log", "-1", "--format=%ct"); err != nil {
+		text, err = commandOutput(root, "git", "log", "-1", "--format=%ct")
+		if err != nil {
 			text = firstYear
 		}
 	}

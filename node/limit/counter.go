@@ -23,7 +23,8 @@ func (c *Counter[K]) Add(key K) {
 
 // Leave counts one less for key, and reports whether that was the last one.
 func (c *Counter[K]) Leave(key K) (last bool) {
-	if (*c)[key]--; (*c)[key] > 0 {
+	(*c)[key]--
+	if (*c)[key] > 0 {
 		return false
 	}
 	delete(*c, key)

@@ -242,7 +242,8 @@ func (k *jsonKeys) findOrAdd(folded, key string) (old string, found bool) {
 		k.n++
 		return "", false
 	}
-	if old, found = k.many[folded]; found {
+	old, found = k.many[folded]
+	if found {
 		return old, true
 	}
 	if k.many == nil {

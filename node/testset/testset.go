@@ -112,8 +112,11 @@ func Mostly(t testing.TB, want string, run func() (result any, good bool)) {
 	for good := 0; good <= len(bad) && !t.Failed(); {
 		if result, ok := run(); ok {
 			good++
-		} else if bad = append(bad, result); len(bad) == badMax {
-			t.Errorf("want %s, got %v", want, bad)
+		} else {
+			bad = append(bad, result)
+			if len(bad) == badMax {
+				t.Errorf("want %s, got %v", want, bad)
+			}
 		}
 	}
 }

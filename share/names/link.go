@@ -114,7 +114,8 @@ func (w What) withQuery(query string) (What, error) {
 		return badLinkError("%q is not well formed", Escape(query))
 	}
 	if name := values.Get("name"); name != "" {
-		if w.Name, err = ParseName(name); err != nil {
+		w.Name, err = ParseName(name)
+		if err != nil {
 			return What{}, fmt.Errorf("link: %w", err)
 		}
 	}

@@ -151,17 +151,20 @@ func decodeLinkCode(code string) (w What, err error) {
 	if header&^(linkIsDir|linkHasName) != linkHeader {
 		return w, errNewerLink
 	}
-	if w.Kind = KindFile; header&linkIsDir != 0 {
+	w.Kind = KindFile
+	if header&linkIsDir != 0 {
 		w.Kind = KindDir
 	}
 	in := linkReader{rest: b[1:]}
 	copy(w.ID[:], in.readBytes(len(w.ID)))
 	if header&linkHasName != 0 {
-		if w.Name, err = ParseName(string(in.readBytes(in.readLength()))); err != nil {
+		w.Name, err = ParseName(string(in.readBytes(in.readLength())))
+		if err != nil {
 			return What{}, err
 		}
 	}
-	if w.Peers, err = readPeers(&in); err != nil {
+	w.Peers, err = readPeers(&in)
+	if err != nil {
 		return What{}, err
 	}
 	return w, nil
@@ -272,7 +275,8 @@ func (r *linkReader) readAddrEntry(relays bool) (addrs []ma.Multiaddr) {
 	default:
 		r.fail()
 	}
-	if r.addrs += len(addrs); r.addrs > linkAddrsMax {
+	r.addrs += len(addrs)
+	if r.addrs > linkAddrsMax {
 		r.fail()
 	}
 	return addrs

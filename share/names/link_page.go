@@ -100,7 +100,8 @@ func parsePageLink(s string) (w What, ok bool, err error) {
 	if !ok || !strings.HasPrefix(fragment[strings.LastIndexByte(fragment, '/')+1:], letterContent) {
 		return What{}, false, nil
 	}
-	if w, err = parseShortLink(fragment); err != nil {
+	w, err = parseShortLink(fragment)
+	if err != nil {
 		return What{}, true, fmt.Errorf("link: %w", err)
 	}
 	w.Peers = replaceWebRTCWithQUIC(w.Peers)

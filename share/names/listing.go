@@ -98,7 +98,8 @@ func (raw rawEntry) checkEntry(line []byte) (Entry, error) {
 	e := Entry{Path: p, Kind: raw.Kind, Size: raw.Size, Executable: raw.X}
 	switch raw.Kind {
 	case KindFile:
-		if e.ID, err = content.Parse(raw.ID); err != nil {
+		e.ID, err = content.Parse(raw.ID)
+		if err != nil {
 			return bad("an entry has no content ID")
 		}
 		if e.Size < 0 || e.Size > content.SizeMax {

@@ -51,7 +51,8 @@ func ParseQuery(parts ...string) (Query, error) {
 	var q Query
 	bytes := 0
 	for _, part := range parts {
-		if bytes += len(part); bytes > QueryBytesMax {
+		bytes += len(part)
+		if bytes > QueryBytesMax {
 			return Query{}, fmt.Errorf("a query of more than %d bytes %w", QueryBytesMax, ErrBadQuery)
 		}
 		if !utf8.ValidString(part) {
@@ -59,7 +60,8 @@ func ParseQuery(parts ...string) (Query, error) {
 		}
 		for part != "" {
 			var t term
-			if t, part = cutTerm(part); t.text == "" {
+			t, part = cutTerm(part)
+			if t.text == "" {
 				continue
 			}
 			if err := q.addTerm(t); err != nil {

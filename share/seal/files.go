@@ -48,7 +48,8 @@ func writeEncryptedDir(w io.Writer, k Key, entries []names.Entry, attrs []byte, 
 		if err != nil {
 			return Head{}, err
 		}
-		if h.Size += e.Size; h.Size > content.SizeMax {
+		h.Size += e.Size
+		if h.Size > content.SizeMax {
 			return Head{}, fmt.Errorf("seal a folder: %w", content.ErrInvalidSize)
 		}
 	}
@@ -63,12 +64,14 @@ func writeEncryptedDir(w io.Writer, k Key, entries []names.Entry, attrs []byte, 
 	}
 	for i := range entries {
 		if e := &entries[i]; e.Kind == names.KindFile {
-			if e.ID, err = copyAndHashFile(out, *e, open); err != nil {
+			e.ID, err = copyAndHashFile(out, *e, open)
+			if err != nil {
 				return Head{}, err
 			}
 		}
 	}
-	if h.ID, err = copyHashed(out, bytes.NewReader(encodeListing(entries)), h.Index[1]); err != nil {
+	h.ID, err = copyHashed(out, bytes.NewReader(encodeListing(entries)), h.Index[1])
+	if err != nil {
 		return Head{}, err
 	}
 	if _, err := out.Write(attrs); err != nil {

@@ -42,7 +42,8 @@ func (m *machine) look() map[string]item {
 		if !ok {
 			return
 		}
-		if items[local] = it; it.mode.IsDir() {
+		items[local] = it
+		if it.mode.IsDir() {
 			entries, _ := os.ReadDir(m.path(local)) // it may have vanished
 			for _, e := range entries {
 				if name := e.Name(); !strings.HasPrefix(name, ".p2pshare-") && !strings.HasPrefix(name, ".Probe-") {
@@ -88,7 +89,8 @@ func (w *World) checkStep() {
 		for local, it := range items {
 			w.checkIsOwnSecret(m, local)
 			w.checkIsNoMoreOpen(m, local, it)
-			if seen[it.inode] = it; m.joins {
+			seen[it.inode] = it
+			if m.joins {
 				w.brought[stripCopyMarks(local)] = true
 			}
 		}
@@ -213,7 +215,8 @@ func (w *World) checkTexts() (present map[text]int) {
 	present = map[text]int{}
 	for local, sum := range w.machines[0].readFolder() {
 		n, whole := w.saved[sum]
-		switch present[n]++; {
+		present[n]++
+		switch {
 		case sum == noFile || sum == hashBytes(nil) || strings.HasPrefix(filepath.Base(local), ignoreFile):
 		case !whole:
 			w.complain(readText(w.machines[0].path(local)), "is damaged in "+local)
@@ -227,7 +230,8 @@ func (w *World) checkTexts() (present map[text]int) {
 		}
 	}
 	for _, n := range w.saved {
-		if w.dead[n] = present[n] == 0; w.dead[n] && w.alive[n] {
+		w.dead[n] = present[n] == 0
+		if w.dead[n] && w.alive[n] {
 			w.complain(n, "is not in the folder, although nobody has replaced or deleted it")
 		}
 		w.alive[n] = present[n] > 0

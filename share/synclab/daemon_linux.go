@@ -18,7 +18,8 @@ func (w *World) startMachine(m *machine) {
 		return
 	}
 	m.SetRoom(m.HomeDisk, WholeDisk)
-	if m.TurnOn(); m.clockError != 0 {
+	m.TurnOn()
+	if m.clockError != 0 {
 		m.setClock(m.clockError)
 	}
 	w.record(m, "is on")

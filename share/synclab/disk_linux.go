@@ -37,7 +37,8 @@ func (w *World) enlargeDisks(m *machine) {
 func (w *World) fillDisks(m *machine) {
 	w.breakDisks(m, func() func() {
 		which := w.IntN(3)
-		if m.full = which != 0; m.full {
+		m.full = which != 0
+		if m.full {
 			m.SetRoom(m.Disk, 0)
 		}
 		if which != 1 {

@@ -27,7 +27,8 @@ func (w *World) RunFaults() {
 	w.beginFolder()
 	for w.step = 1; w.step <= w.Rounds*w.Steps && !w.t.Failed(); w.step++ {
 		w.takeStep()
-		if w.checkStep(); w.step%w.Steps == 0 && !w.t.Failed() {
+		w.checkStep()
+		if w.step%w.Steps == 0 && !w.t.Failed() {
 			w.settleAndCheck()
 		}
 	}
@@ -148,7 +149,8 @@ func (w *World) settleAndCheck() {
 		w.awaitSameFolder()
 		w.Pause(time.Second)
 	})
-	if w.checkQuietPhase(); !w.t.Failed() && w.step < w.Rounds*w.Steps {
+	w.checkQuietPhase()
+	if !w.t.Failed() && w.step < w.Rounds*w.Steps {
 		w.makeBackups()
 	}
 	w.unlucky, w.emptied = nil, false
@@ -162,7 +164,8 @@ func (w *World) awaitAnswering(complaint func() string) {
 			w.answerQuestion(m)
 		}
 		found := complaint()
-		if w.checkStep(); w.t.Failed() {
+		w.checkStep()
+		if w.t.Failed() {
 			w.t.FailNow()
 		}
 		return found

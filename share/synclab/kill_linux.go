@@ -23,7 +23,8 @@ func (w *World) RunKillInUpdate() {
 			if w.saved[want[local]] == 0 || hashFile(bob.path(local)) != want[local] {
 				continue
 			}
-			if w.count["changes of arrived files"]++; w.IntN(3) == 0 {
+			w.count["changes of arrived files"]++
+			if w.IntN(3) == 0 {
 				w.deleteEntry(bob, local)
 				delete(want, local)
 			} else {

@@ -65,7 +65,8 @@ func (w *World) workOnProject(m *machine, resume func()) {
 		w.changeMode(m, ".")
 	default:
 		renamed := w.nameProject()
-		if w.moveEntry(m, project, renamed); !exists(m.path(renamed)) {
+		w.moveEntry(m, project, renamed)
+		if !exists(m.path(renamed)) {
 			return
 		}
 		w.noteMode(m, original{dir: renamed}, renamed)
@@ -101,7 +102,8 @@ func (w *World) hideSecret(m *machine, project string) {
 	must(m.t, err)
 	_, err = fmt.Fprintln(f, name)
 	must(m.t, errors.Join(err, f.Close()))
-	if w.record(m, "ignores %s in %s", name, rules); m.Earlier {
+	w.record(m, "ignores %s in %s", name, rules)
+	if m.Earlier {
 		return
 	}
 	local := path.Join(project, pickOne(w.Rand, []string{".", "src"}), name)

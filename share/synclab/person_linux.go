@@ -85,7 +85,8 @@ func (w *World) actAsPerson(m *machine) {
 		if isWithin(local, archive) || isWithin(local, projects) || strings.HasPrefix(local, ignoreFile) {
 			continue
 		}
-		if present = append(present, local); strings.Contains(filepath.Base(local), " (") {
+		present = append(present, local)
+		if strings.Contains(filepath.Base(local), " (") {
 			copies = append(copies, local)
 		}
 	}
@@ -242,11 +243,13 @@ func (w *World) saveFile(m *machine, local string, size int, resume func()) {
 	}
 	half := max(textHead, len(data)/2)
 	_, err := f.Write(data[:half])
-	if must(m.t, err); written == local {
+	must(m.t, err)
+	if written == local {
 		resume()
 	}
 	m.finishText(f, data, half)
-	if w.count["saves"]++; written != local {
+	w.count["saves"]++
+	if written != local {
 		m.rename(written, local)
 	}
 }

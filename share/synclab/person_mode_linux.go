@@ -98,7 +98,8 @@ func (w *World) changeMode(m *machine, local string) {
 	w.record(m, "chmods %d in %s from %o to %o", it.text, local, it.mode.Perm(), mode)
 	if o := findOriginal(local, it); o != (original{}) {
 		w.noteMode(m, o, local)
-		if w.rights[o].given |= mode &^ it.mode; !m.Earlier {
+		w.rights[o].given |= mode &^ it.mode
+		if !m.Earlier {
 			w.rights[o].taken[m] |= it.mode &^ mode & forOthers
 		}
 	}

@@ -51,7 +51,8 @@ func (w *World) closeDueFiles(m *machine) {
 		if o.closeAt > w.step {
 			return false
 		}
-		if w.record(m, "closes %d ", o.text); o.data != nil {
+		w.record(m, "closes %d ", o.text)
+		if o.data != nil {
 			m.finishText(o.File, o.data, 0)
 		}
 		o.Close()

@@ -144,7 +144,8 @@ func (w *requestWorld) noteMoment(m *machine) quietMoment {
 	clear(w.alive)
 	for local, sum := range q.sums {
 		if data, err := os.ReadFile(m.path(local)); err == nil {
-			if q.files[local], w.alive[w.saved[sum]] = string(data), true; w.saved[sum] == 0 {
+			q.files[local], w.alive[w.saved[sum]] = string(data), true
+			if w.saved[sum] == 0 {
 				w.t.Fatalf("step %d: %s has a damaged text in %s", w.step, m.Name, local)
 			}
 		}

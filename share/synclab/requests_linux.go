@@ -65,7 +65,8 @@ func (w *requestWorld) run() {
 // takeStep deletes only late in a round, because a device's requests wait for the delay of its deletions.
 func (w *requestWorld) takeStep(mayDelete bool) {
 	for _, m := range w.machines {
-		if w.acceptQuestion(m); w.step >= m.repairAt {
+		w.acceptQuestion(m)
+		if w.step >= m.repairAt {
 			w.endFault(m)
 		}
 	}
@@ -122,7 +123,8 @@ func (w *requestWorld) pickEntry(m *machine, area string) string {
 func (w *requestWorld) saveText(m *machine, local string) {
 	defer m.Halt()()
 	n := text(len(w.saved) + 1)
-	if w.saveFile(m, local, w.pickSize(), func() {}); w.alive[n] {
+	w.saveFile(m, local, w.pickSize(), func() {})
+	if w.alive[n] {
 		w.isDraft[n], w.precious[n] = isWithin(local, draftsDir), false
 		m.setTime(local, time.Now().Add(time.Duration(n)*2*time.Minute))
 	}

@@ -12,7 +12,8 @@ import (
 // joinAll starts the machines. Each joins the folder by a code of the one before it.
 func (w *World) joinAll() {
 	for i, m := range w.machines {
-		if m.TurnOn(); i > 0 {
+		m.TurnOn()
+		if i > 0 {
 			m.Join(w.machines[i-1].Device)
 		}
 	}

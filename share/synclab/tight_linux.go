@@ -103,7 +103,8 @@ func (w *requestWorld) checkFree(m *machine, local string) {
 	if result.Freed > 0 || result.ProblemCount == 0 {
 		return
 	}
-	if w.count["refused frees"]++; m.hasChoices() && !before {
+	w.count["refused frees"]++
+	if m.hasChoices() && !before {
 		w.t.Errorf("step %d: %s has freed nothing, but no longer wants all files", w.step, m.Name)
 	}
 }

@@ -72,13 +72,15 @@ func ListenTCP(home string, chosen netip.AddrPort) (l net.Listener, takenPort in
 	}
 	path := filepath.Join(home, apiPortName)
 	if port := loadAPIPort(path); port != 0 {
-		if l, err = listenOnLoopbackPort(port); err == nil {
+		l, err = listenOnLoopbackPort(port)
+		if err == nil {
 			return l, 0, nil
 		}
 		l, err = listenAtRandomPort()
 		return l, port, err
 	}
-	if l, err = listenAtRandomPort(); err == nil {
+	l, err = listenAtRandomPort()
+	if err == nil {
 		// Errors are ignored, because the web interface also works with a full disk. The next start then
 		// chooses another port.
 		osfile.WriteFile(path, []byte(strconv.Itoa(l.Addr().(*net.TCPAddr).Port)+"\n"))

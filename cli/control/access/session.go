@@ -211,7 +211,8 @@ func (ss *Sessions) FindCookie(r *http.Request, name string) string {
 func (ss *Sessions) findByKeyOrPass(r *http.Request, now time.Time) (_ session, ok bool) {
 	shown, subject := authorizationValue(r, "Session "), ""
 	if shown == "" {
-		if subject = passSubject(r); subject == "" {
+		subject = passSubject(r)
+		if subject == "" {
 			return session{}, false
 		}
 		shown = r.URL.Query().Get(gateway.PassParam)
@@ -274,7 +275,8 @@ func (s session) abortAtEnd(r *http.Request) (_ *http.Request, release func()) {
 	alive, cancel := context.WithDeadline(s.alive, s.Until)
 	ctx, abort := context.WithCancel(r.Context())
 	stop := context.AfterFunc(alive, func() {
-		if abort(); r.URL.Path != PathEvents {
+		abort()
+		if r.URL.Path != PathEvents {
 			api.CloseConnection(r)
 		}
 	})

@@ -87,7 +87,8 @@ func (c *Client) Do(ctx context.Context, method, path string, req any) (io.ReadC
 	var payload []byte
 	if req != nil {
 		var err error
-		if payload, err = Encode(req); err != nil {
+		payload, err = Encode(req)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -104,7 +105,8 @@ func (c *Client) Do(ctx context.Context, method, path string, req any) (io.ReadC
 		if !ok {
 			return nil, err
 		}
-		if payload, ok = omitOptionalField(req, payload, unknown); !ok {
+		payload, ok = omitOptionalField(req, payload, unknown)
+		if !ok {
 			return nil, c.olderPeerError(fmt.Sprintf("%q", unknown))
 		}
 	}

@@ -279,7 +279,8 @@ func (f *Folder) prepareUploadPath(root *os.Root, r *http.Request) (name, top st
 	if api.QueryFlag(r, "for_send") {
 		dir = path.Join(sentDir, dir)
 	}
-	if top, err = f.batches.beginBatchUpload(root, id, dir); err != nil {
+	top, err = f.batches.beginBatchUpload(root, id, dir)
+	if err != nil {
 		return "", "", err
 	}
 	name = path.Join(top, rest)

@@ -85,7 +85,8 @@ func readFreshOrStale[T any](ctx context.Context, f freshness, ask func(context.
 	if !f.stale {
 		bounded, cancel := context.WithTimeout(ctx, readWait)
 		defer cancel()
-		if v, err = ask(bounded, coord.ReadOptions{}); !f.mayFallBackToStale(err) || ctx.Err() != nil {
+		v, err = ask(bounded, coord.ReadOptions{})
+		if !f.mayFallBackToStale(err) || ctx.Err() != nil {
 			return v, false, err
 		}
 	}
@@ -174,10 +175,12 @@ func fetchNewestChanges(ctx context.Context, cl *coord.Client, since uint64, lim
 		if err != nil {
 			return nil, err
 		}
-		if count++; count > changesMax {
+		count++
+		if count > changesMax {
 			return nil, errors.New("the member's response is incomplete")
 		}
-		if list = append(list, c); limit > 0 && len(list) > 2*limit {
+		list = append(list, c)
+		if limit > 0 && len(list) > 2*limit {
 			list = slices.Delete(list, 0, len(list)-limit-1)
 		}
 	}

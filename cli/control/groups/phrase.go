@@ -37,7 +37,8 @@ func (s *Server) createRecoveryPhrase(r *http.Request, req PhraseRequest) (api.E
 	}
 	phrase := seal.NewRecovery()
 	if req.Words != "" {
-		if phrase, err = parsePhrase(req.Words); err != nil {
+		phrase, err = parsePhrase(req.Words)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -34,7 +34,8 @@ func (s *Server) findInIndex(ctx context.Context, g coord.Known, cl *coord.Clien
 			name, _ := share.ParseName(b.Name) // the group accepts only valid names
 			return coord.PinOptions{Name: name, ID: b.ID, Kind: b.Kind, Size: b.Size}, err == nil, err
 		}
-		if what.ID, err = expandShortPinID(ctx, cl, req); err != nil {
+		what.ID, err = expandShortPinID(ctx, cl, req)
+		if err != nil {
 			return o, false, err
 		}
 	}
@@ -124,7 +125,8 @@ func findRecentlyUnpinned(ctx context.Context, cl *coord.Client, what share.What
 	if what.ID.IsZero() {
 		versions := cl.History(string(what.Name))
 		i := slices.IndexFunc(versions, func(v coord.Binding) bool { return !v.ID.IsZero() })
-		if known = i >= 0; known {
+		known = i >= 0
+		if known {
 			b = versions[i]
 		}
 	}

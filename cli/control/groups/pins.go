@@ -196,7 +196,8 @@ func (s *Server) findAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 	var earlier *EarlierSealed
 	goesBack := req.Replace && job.Path == ""
 	if goesBack && sealed.IsSealed(job.Name) && s.cfg.Sealed != nil {
-		if earlier, err = s.acceptEarlierSealed(ctx, g, share.Name(job.Name), job.ID); err != nil {
+		earlier, err = s.acceptEarlierSealed(ctx, g, share.Name(job.Name), job.ID)
+		if err != nil {
 			return nil, err
 		}
 	}

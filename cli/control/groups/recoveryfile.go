@@ -37,7 +37,8 @@ func SplitRecoveryFile(text string) (words string, links []string) {
 		text = after
 	}
 	for _, part := range groupLinks().Split(text, -1) {
-		if words = strings.TrimSpace(part); words != "" {
+		words = strings.TrimSpace(part)
+		if words != "" {
 			break
 		}
 	}

@@ -207,7 +207,8 @@ func pickKnownGroup(c *coord.Coord, name string) (coord.Known, error) {
 func pickByName[G any](name string, find func(string) (G, error), all []G, relation string) (g G, err error) {
 	switch {
 	case name != "":
-		if g, err = find(name); err != nil {
+		g, err = find(name)
+		if err != nil {
 			err = fault.Errorf(fault.NotFound, "this device %s no group named %q", relation, share.Escape(name)).WithHint("to list the groups: p2pshare group status")
 		}
 		return g, err
@@ -220,7 +221,8 @@ func pickByName[G any](name string, find func(string) (G, error), all []G, relat
 }
 
 func (s *Server) findKnownGroup(name string) (c *coord.Coord, g coord.Known, err error) {
-	if c, err = s.requireCoord(); err == nil {
+	c, err = s.requireCoord()
+	if err == nil {
 		g, err = pickKnownGroup(c, name)
 	}
 	return c, g, err

@@ -111,7 +111,8 @@ func (s *Server) All(ctx context.Context) (list []*GroupStatus) {
 // setProblem records why the group can't be asked. It adds the remedy if waiting does not help, as for a removed member.
 func (g *GroupStatus) setProblem(err error) {
 	e := fault.Of(err)
-	if g.Problem, g.ProblemKey = e.Message, e.PlainKey(); e.Code != fault.NoQuorum && e.Code != fault.Timeout {
+	g.Problem, g.ProblemKey = e.Message, e.PlainKey()
+	if e.Code != fault.NoQuorum && e.Code != fault.Timeout {
 		g.Hint = e.Hint
 	}
 }
@@ -129,7 +130,8 @@ func (s *Server) pollMembers(ctx context.Context, g coord.Known) *GroupStatus {
 	if member, err := s.cfg.Coord.Find(line.ID); err == nil && !g.Follows && member.Err() != nil {
 		e := fault.Of(member.Err())
 		line.Problem, line.ProblemKey, line.Hint = e.Message, e.PlainKey(), e.Hint
-		if stopped = errors.Is(member.Err(), coord.ErrDiverged); !stopped {
+		stopped = errors.Is(member.Err(), coord.ErrDiverged)
+		if !stopped {
 			return line
 		}
 	}
@@ -249,7 +251,8 @@ func (line *GroupStatus) areAllAdminsOffline(admins int) bool {
 		if !m.Roles.Has(coord.RoleAdmin) {
 			continue
 		}
-		if admins--; m.Up {
+		admins--
+		if m.Up {
 			return false
 		}
 	}

@@ -170,7 +170,8 @@ func (s *Server) addEarlierVersions(ctx context.Context, g coord.Known, cl *coor
 		if line.Verified > 0 || line.Name == "" || !hasHistory {
 			continue
 		}
-		if asked++; asked > earlierAskedMax {
+		asked++
+		if asked > earlierAskedMax {
 			break
 		}
 		asking.Go(func() error {

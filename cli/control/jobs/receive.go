@@ -83,7 +83,8 @@ func (s *Server) parseReceive(req ReceiveRequest) (code share.Code, o share.Rece
 
 	var link share.CodeLink
 	if req.Code != "" {
-		if link, err = share.ParseCodeLink(req.Code); err != nil {
+		link, err = share.ParseCodeLink(req.Code)
+		if err != nil {
 			return code, o, err
 		}
 	}

@@ -53,7 +53,8 @@ func (s *Server) restartTransfer(ctx context.Context, g *errgroup.Group, req Tra
 	s.transfers.mu.Unlock()
 	t := &transfer{id: old.id, req: req.AgainRequest.applyTo(old.req)}
 	var options share.GetOptions
-	if t.what, options, err = s.parseGet(t.req); err != nil {
+	t.what, options, err = s.parseGet(t.req)
+	if err != nil {
 		return nil, err
 	}
 	if err := s.cfg.Folder.Make(t.req.Dir); err != nil {
@@ -209,7 +210,8 @@ func (ts *transfers) markWaiting(t *transfer, cause error) (changed <-chan struc
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	t.progress.Phase, t.progress.Rate, t.progress.ETA = share.PhaseWaiting, 0, 0
-	if t.obstacle = fault.Of(cause); t.obstacle.Code == fault.Unreachable || t.obstacle.Code == fault.NoAnswer {
+	t.obstacle = fault.Of(cause)
+	if t.obstacle.Code == fault.Unreachable || t.obstacle.Code == fault.NoAnswer {
 		t.obstacle = nil
 	}
 	changed = t.changed.Next()

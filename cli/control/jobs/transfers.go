@@ -184,7 +184,8 @@ func (s *Server) serveDownloadRequest(
 	if err != nil {
 		return nil, err
 	}
-	if m.What, err = api.SelectByTime(m.What, req.At); err != nil {
+	m.What, err = api.SelectByTime(m.What, req.At)
+	if err != nil {
 		return nil, err
 	}
 
@@ -317,7 +318,8 @@ func (s *Server) parseGetOptions(req GetRequest) (o share.GetOptions, err error)
 	}
 
 	if req.From != "" {
-		if o.From, err = s.cfg.Library.ParsePublisher(req.From); err != nil {
+		o.From, err = s.cfg.Library.ParsePublisher(req.From)
+		if err != nil {
 			return o, err
 		}
 	}

@@ -312,8 +312,11 @@ func (s *Server) serveOfferAsLink(ctx context.Context, g *errgroup.Group, o shar
 	var err error
 	if o.Hashing {
 		items = make([]share.Meant, o.Count) // the link replaces them when they are known
-	} else if items, err = s.awaitOfferItems(ctx, o); err != nil {
-		return "", err
+	} else {
+		items, err = s.awaitOfferItems(ctx, o)
+		if err != nil {
+			return "", err
+		}
 	}
 	link.Items, link.Offer, link.Text, link.Expires = items, o.ID, o.Text, o.Expires
 	link.Taken = func(from netip.Addr) {

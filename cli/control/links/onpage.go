@@ -23,7 +23,8 @@ import (
 // peer that has the files, or if the code of the offer is used up.
 func (s *Server) OfferOnPage(o share.Offer, page string) string {
 	code, err := share.ParseCode(o.Code) // fails for a closed offer, which has only the number of its code
-	if page = cmp.Or(page, s.Cfg.WebPage); page == "" || err != nil || (o.Left == 0 && !o.Sealed) {
+	page = cmp.Or(page, s.Cfg.WebPage)
+	if page == "" || err != nil || (o.Left == 0 && !o.Sealed) {
 		return ""
 	}
 	if peers := s.browserAddrs(o); len(peers) > 0 {
@@ -123,7 +124,8 @@ func (s *Server) OpenRequestOnPage(r share.Offer) string {
 // ShareOnPage returns the link that opens a share on a web page, or "". The page is chosen as in OfferOnPage.
 // A share for one peer has no such link, and neither has one in a closed network.
 func (s *Server) ShareOnPage(sh share.Share, page string) string {
-	if page = cmp.Or(page, s.Cfg.WebPage); page == "" || sh.Scope.To != "" || s.Cfg.Contents.Node.InClosedNetwork() {
+	page = cmp.Or(page, s.Cfg.WebPage)
+	if page == "" || sh.Scope.To != "" || s.Cfg.Contents.Node.InClosedNetwork() {
 		return ""
 	}
 	if peers := s.Cfg.Contents.Node.BrowserAddrs(); len(peers) > 0 {

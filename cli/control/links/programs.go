@@ -82,7 +82,8 @@ func (l *servedLink) checkPassword(w http.ResponseWriter, r *http.Request) (isRi
 	if !l.isRequest {
 		isRight = l.isToken(password)
 	} else if code, err := share.ParseCode(password); err == nil {
-		if isRight, err = l.contents.Library.CheckRequestCode(l.offer, remoteHost(r), code); err != nil {
+		isRight, err = l.contents.Library.CheckRequestCode(l.offer, remoteHost(r), code)
+		if err != nil {
 			respondWithError(w, err)
 			return false
 		}

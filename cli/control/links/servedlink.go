@@ -116,7 +116,8 @@ func (l *servedLink) listenAndAddRoutes(address string, port int) error {
 	if err != nil {
 		return err
 	}
-	if l.listener, err = listenTCP(l.machine, netip.AddrPortFrom(addr, uint16(port)).String()); err != nil {
+	l.listener, err = listenTCP(l.machine, netip.AddrPortFrom(addr, uint16(port)).String())
+	if err != nil {
 		return explainListenError(err, addr, port)
 	}
 	l.host = strings.TrimSuffix(l.listener.Addr().String(), ":80") // browsers omit port 80

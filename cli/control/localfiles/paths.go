@@ -27,7 +27,8 @@ func CheckPath(path string) (clean string, info fs.FileInfo, err error) {
 	if IsInDataDirectory(existing) {
 		return "", nil, dataDirectoryError(clean)
 	}
-	if info, err = os.Stat(clean); err != nil {
+	info, err = os.Stat(clean)
+	if err != nil {
 		return "", nil, explainLocalPathError(clean, err)
 	}
 	return clean, info, nil

@@ -90,7 +90,8 @@ func readUserDirs(userHome string) map[string]string {
 	dirs := map[string]string{}
 	for line := range strings.Lines(string(text)) {
 		key, path, _ := strings.Cut(strings.TrimSpace(line), "=")
-		if path = strings.Replace(strings.Trim(path, `"`), "$HOME", userHome, 1); filepath.IsAbs(path) {
+		path = strings.Replace(strings.Trim(path, `"`), "$HOME", userHome, 1)
+		if filepath.IsAbs(path) {
 			dirs[key] = filepath.Clean(path)
 		}
 	}

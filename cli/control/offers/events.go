@@ -288,7 +288,8 @@ func (ds deliveries) updateProgress(o share.Offer, uploads []share.Upload, now t
 		}
 		got := min(d.earlier+d.upload, o.Size)
 		was := d.stalled
-		if d.stalled = got < o.Size && now.Sub(d.moved) >= sendingStall; !d.stalled {
+		d.stalled = got < o.Size && now.Sub(d.moved) >= sendingStall
+		if !d.stalled {
 			p.Phase = PhaseSending
 			p.Rate += rate
 		} else if !was {

@@ -50,7 +50,8 @@ func (s *Server) Search(ctx context.Context, code share.Code, note func(string),
 	first, second := findOfferSoon, findOfferMax
 	end, limited := share.SearchDeadline(ctx)
 	if limited {
-		if second = time.Until(end) - first; second < findOfferSoon {
+		second = time.Until(end) - first
+		if second < findOfferSoon {
 			first = max(first+second, time.Millisecond)
 		}
 	}

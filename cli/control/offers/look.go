@@ -33,7 +33,8 @@ func (s *Server) listOfferedFiles(r *http.Request) (*OfferedFiles, error) {
 		if err != nil {
 			return nil, explainUnknownOffer(err, id)
 		}
-		if list.More = len(list.Files) == offeredFilesMax; list.More {
+		list.More = len(list.Files) == offeredFilesMax
+		if list.More {
 			break
 		}
 		list.Files = append(list.Files, OfferedFile{e.Path, e.Kind, e.Size})
@@ -89,7 +90,8 @@ func (s *Server) pickFiles(ctx context.Context, req InboxRequest) (err error) {
 	}
 	only := make([]share.Path, len(req.Only))
 	for i, text := range req.Only {
-		if only[i], err = share.ParsePath(text); err != nil {
+		only[i], err = share.ParsePath(text)
+		if err != nil {
 			return err
 		}
 	}

@@ -40,7 +40,8 @@ func (s server) listConflicts(path string) ([]ComparedConflict, error) {
 	conflicts, err := s.SyncConflicts(path)
 	list := make([]ComparedConflict, len(conflicts))
 	for i, c := range conflicts {
-		if list[i].SyncConflict = c; i < comparedMax {
+		list[i].SyncConflict = c
+		if i < comparedMax {
 			list[i].Differences = compareVersions(c.Versions)
 		}
 	}
@@ -67,7 +68,8 @@ func compareTexts(first, other []byte, path share.Path) TextDifference {
 		if line[0] == '+' || line[0] == '-' {
 			d.Count++
 		}
-		if line = strings.TrimRight(line, "\r\n"); len(line) > lineBytesMax {
+		line = strings.TrimRight(line, "\r\n")
+		if len(line) > lineBytesMax {
 			line = strings.ToValidUTF8(line[:lineBytesMax], "") + "…"
 		}
 		if len(d.Lines) < linesMax && line[0] != '\\' { // that is the remark about a missing line break

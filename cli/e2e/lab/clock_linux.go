@@ -57,7 +57,8 @@ func (p *Process) findSpareCode(t testing.TB) int64 {
 	t.Helper()
 	for line := range strings.Lines(p.ReadProc(t, "maps")) {
 		var start, end uint64
-		if fmt.Sscanf(line, "%x-%x", &start, &end); strings.HasSuffix(line, "[vdso]\n") {
+		fmt.Sscanf(line, "%x-%x", &start, &end)
+		if strings.HasSuffix(line, "[vdso]\n") {
 			return int64(end) - 48
 		}
 	}

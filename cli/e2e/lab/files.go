@@ -141,7 +141,8 @@ func HaveSameContent(t testing.TB, want, got string) bool {
 		return into[:n]
 	}
 	for x, y := make([]byte, 64*KiB), make([]byte, 64*KiB); len(x) > 0; {
-		if x, y = read(a, x), read(b, y); !bytes.Equal(x, y) {
+		x, y = read(a, x), read(b, y)
+		if !bytes.Equal(x, y) {
 			return false
 		}
 	}
@@ -167,7 +168,8 @@ func ReadSums(t testing.TB, dir string) Sums {
 		}
 		if err == nil && d.Type().IsRegular() {
 			var data []byte
-			if data, err = os.ReadFile(path); err == nil {
+			data, err = os.ReadFile(path)
+			if err == nil {
 				rel, _ := filepath.Rel(dir, path)
 				files[rel] = sha256.Sum256(data)
 			}

@@ -89,7 +89,8 @@ func startFirefox(t testing.TB, netns, profile string) *firefox {
 		t.Fatal(err)
 	}
 	dialer := websocket.Dialer{NetDial: func(string, string) (net.Conn, error) { return conn, nil }}
-	if f.socket, _, err = dialer.Dial("ws://"+address+"/session", nil); err != nil {
+	f.socket, _, err = dialer.Dial("ws://"+address+"/session", nil)
+	if err != nil {
 		t.Fatal(err)
 	}
 	var reading sync.WaitGroup

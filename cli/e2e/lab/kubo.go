@@ -135,7 +135,8 @@ func (k *KuboNode) configure(t testing.TB, ip string, bootstrap []string) {
 		"Routing":   object{"Type": "dhtserver", "DelegatedRouters": []string{}},
 		"Swarm":     object{"DisableNatPortMap": true, "RelayService": object{"Enabled": true}},
 	})
-	if data, err = json.Marshal(config); err != nil {
+	data, err = json.Marshal(config)
+	if err != nil {
 		t.Fatal(err)
 	}
 	if err := os.WriteFile(path, data, 0o600); err != nil {

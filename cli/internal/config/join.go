@@ -171,7 +171,8 @@ func (j *Join) tryThroughDaemon(ctx context.Context, con *console.Console, s *Se
 	} else if err != nil {
 		return nil, err
 	}
-	if j.Answered, err = share.ParsePeers(tried.Answered); err != nil || tried.Problem == nil {
+	j.Answered, err = share.ParsePeers(tried.Answered)
+	if err != nil || tried.Problem == nil {
 		return nil, err
 	}
 	silent = fault.Errorf(fault.Unreachable, "%s", tried.Problem.Message).WithHint("%s", tried.Problem.Remedy)

@@ -38,7 +38,8 @@ func (s *Settings) OverridesWithoutSecrets() (variables []string, err error) {
 		}
 		text := v.Text()
 		if slices.Contains(pathKeys, row.key) {
-			if text, err = console.AbsolutePath(text); err != nil {
+			text, err = console.AbsolutePath(text)
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -89,7 +89,8 @@ func parseSetting[T any](s *Settings, key string, field *T, parse func(string) (
 	if text == "" {
 		return nil
 	}
-	if *field, err = parse(text); err != nil {
+	*field, err = parse(text)
+	if err != nil {
 		return s.invalidValueError(key, text, err)
 	}
 	return nil

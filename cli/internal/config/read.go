@@ -55,7 +55,8 @@ func readInHome(con *console.Console, cmd *cobra.Command, home Value, ignored []
 			}
 		}
 	}
-	if s.Folder, err = findDownloadFolder(con, s.Values["folder"].Text()); err != nil {
+	s.Folder, err = findDownloadFolder(con, s.Values["folder"].Text())
+	if err != nil {
 		return nil, err
 	}
 	return s, s.parseValues()
@@ -123,7 +124,8 @@ func readRawSetting(con *console.Console, cmd *cobra.Command, row setting, file 
 func trimAndDropEmpty(texts []string) []string {
 	var kept []string
 	for _, t := range texts {
-		if t = strings.TrimSpace(t); t != "" {
+		t = strings.TrimSpace(t)
+		if t != "" {
 			kept = append(kept, t)
 		}
 	}

@@ -176,7 +176,8 @@ func runSet(con *console.Console, cmd *cobra.Command, row setting, texts []strin
 // checkValue returns a setting's value for Save, or an error if a peer would not start with it.
 func checkValue(con *console.Console, row setting, texts []string) (_ any, err error) {
 	if slices.Contains(pathKeys, row.key) {
-		if texts[0], err = con.ExpandHome(texts[0]); err == nil {
+		texts[0], err = con.ExpandHome(texts[0])
+		if err == nil {
 			texts[0], err = console.AbsolutePath(texts[0])
 		}
 		if err != nil {

@@ -33,7 +33,8 @@ func RunConcurrently[R, T any](ctx context.Context, requests []R, do func(contex
 			g.Go(func() error {
 				o := &outcomes[i]
 				defer close(o.done)
-				if o.err = ctx.Err(); o.err == nil {
+				o.err = ctx.Err()
+				if o.err == nil {
 					o.result, o.err = do(ctx, r)
 				}
 				return nil

@@ -55,12 +55,14 @@ func Run(ctx context.Context, con *console.Console, s *config.Settings, need Nee
 			return err
 		}
 		began, replaced := time.Now(), false
-		if s = use.Settings; use.Own != nil {
+		s = use.Settings
+		if use.Own != nil {
 			if need.service == api.ServiceServing && !s.SyncsAll {
 				NoteLastingFolders(con, use.Own.Library, s.OwnFolder)
 			}
 			err = RunOwnPeer(ctx, con, s, use.Own, fn)
-			if replaced = use.Own.Control.IsReplaced(); !replaced {
+			replaced = use.Own.Control.IsReplaced()
+			if !replaced {
 				return err
 			}
 		} else {

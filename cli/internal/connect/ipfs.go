@@ -80,7 +80,8 @@ func SearchLANThenInternet(ctx context.Context, con *console.Console, use *Sessi
 		agreed := askToJoinIPFS(searching, con, use, search.Lasting)
 		mu.Lock()
 		defer mu.Unlock()
-		if asking = false; agreed {
+		asking = false
+		if agreed {
 			joined = time.Now()
 		}
 	}()

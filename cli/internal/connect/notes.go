@@ -37,7 +37,8 @@ func namePublicShares(ctx context.Context, client *control.Client, skip func(con
 		isServed := l.Standing.IsServed() || l.Standing == "" // earlier versions do not report it
 		isOwnPublic := l.Scope.To == "" && !l.Download
 		if isServed && isOwnPublic && !skip(l) {
-			if count++; count <= sharesNamed {
+			count++
+			if count <= sharesNamed {
 				named = append(named, share.Escape(l.Name))
 			}
 		}
@@ -80,7 +81,8 @@ func NoteEarlierShares(ctx context.Context, con *console.Console, use *Session, 
 // this work, also for a command that is about something else.
 func NoteLastingFolders(con *console.Console, library *share.Library, own string) {
 	note := func(verb, command string, dirs []string) {
-		if dirs = slices.DeleteFunc(dirs, func(dir string) bool { return console.IsWithin(own, dir) }); len(dirs) == 0 {
+		dirs = slices.DeleteFunc(dirs, func(dir string) bool { return console.IsWithin(own, dir) })
+		if len(dirs) == 0 {
 			return
 		}
 		what := con.TildePath(dirs[0])

@@ -97,11 +97,13 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 		ProbedAddrs: p.Aliases.ListProbedAddrs, Temporary: !need.stays,
 		NoWatch: !serving, NoActivity: s.NoActivity, Paused: !need.shares, Log: log}
 	openGroups := coord.Connect(&libraryConfig, coord.Config{Scrub: s.Scrub, FetchMax: s.MaxRepair, Capacity: s.Capacity, Log: log}, offline)
-	if p.Library, err = share.Open(p.Node, libraryConfig); err != nil {
+	p.Library, err = share.Open(p.Node, libraryConfig)
+	if err != nil {
 		return nil, err
 	}
 	if !offline || need.groups {
-		if p.Coord, err = openGroups(p.Node, p.Library); err != nil {
+		p.Coord, err = openGroups(p.Node, p.Library)
+		if err != nil {
 			return nil, err
 		}
 		p.Sealed = sealed.New(sealed.Config{Node: p.Node, Library: p.Library, Coord: p.Coord, Dir: filepath.Join(s.Home, "sealed"), Recovery: s.Recovery})
@@ -114,7 +116,8 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 	}
 	token := ""
 	if serving {
-		if token, err = s.ReadAPIToken(); err != nil {
+		token, err = s.ReadAPIToken()
+		if err != nil {
 			return nil, err
 		}
 	}

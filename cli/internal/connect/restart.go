@@ -61,7 +61,8 @@ type restarter struct {
 func (r *restarter) prepareStop(restart bool, apiPort uint16) (stop func(), err error) {
 	var next *config.Settings
 	if restart {
-		if next, err = r.read(); err == nil {
+		next, err = r.read()
+		if err == nil {
 			_, err = next.ReadAPIToken()
 		}
 		if err != nil {

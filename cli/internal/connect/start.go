@@ -92,7 +92,8 @@ func replaceTemporaryPeer(ctx context.Context, client *control.Client, s *config
 func startPeer(ctx context.Context, con *console.Console, s *config.Settings, need Need, earlier config.PeerSettings) (_ *Session, err error) {
 	var inherited []string
 	if !need.stays && need.service > api.ServiceHome {
-		if s, inherited, err = s.InheritSettings(earlier); err != nil {
+		s, inherited, err = s.InheritSettings(earlier)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -140,7 +140,8 @@ func AddMissingPathHint(path string, err error) error {
 			if local := strings.TrimLeft(file, `\`); filepath.VolumeName(local) != "" { // such as file:///C:/photo.jpg on Windows
 				file = local
 			}
-			if _, bad = os.Lstat(file); bad == nil {
+			_, bad = os.Lstat(file)
+			if bad == nil {
 				return WithHint(err, "did you mean "+fault.QuoteForShell(file)+"?", fault.Failed)
 			}
 		}

@@ -41,7 +41,8 @@ func (c *Console) FormatID(id content.ID) string {
 // Devices reads the names of devices. Call it after the settings were read.
 func (c *Console) Devices() human.Devices {
 	d := human.Devices{Trust: share.ReadTrust(c.Home), Self: c.Self, Brief: c.IsBrief()}
-	if d.Aliases = c.OwnAliases.All(); d.Aliases == nil {
+	d.Aliases = c.OwnAliases.All()
+	if d.Aliases == nil {
 		d.Aliases = aliases.Read(c.Home)
 	}
 	return d

@@ -103,7 +103,8 @@ func (l *foldedLines) countLine(by *foldingHandler, r slog.Record) (toSummarize 
 		key = r.Message // all further lines with this message share one key
 	}
 	if x := l.byKey[key]; x != nil {
-		if x.repeats++; r.Level < slog.LevelWarn && x.repeats < foldInfoAfter {
+		x.repeats++
+		if r.Level < slog.LevelWarn && x.repeats < foldInfoAfter {
 			return toSummarize, true
 		}
 		x.skipped, x.lastSkipped = x.skipped+1, r.Clone()

@@ -70,7 +70,8 @@ func PrintListing[T any](c *Console, items iter.Seq2[T, error], noteIfEmpty stri
 	var rows [][]string
 	err := printEach(c, items, noteIfEmpty, func(item T) {
 		_, cells := format(item)
-		if rows = append(rows, cells); len(rows) == tableRowsMax {
+		rows = append(rows, cells)
+		if len(rows) == tableRowsMax {
 			c.PrintTable(columns, rows)
 			rows = nil
 		}

@@ -24,7 +24,8 @@ this device's signature. Without a quorum it contains what this member knows.
 There is no secret in it, but it shows all names.`,
 		Args: console.ExpectArgs("a FILE", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if req.File, err = console.AbsolutePath(args[0]); err != nil {
+			req.File, err = console.AbsolutePath(args[0])
+			if err != nil {
 				return err
 			}
 			return runGroupOp(con, cmd, "backup", req)
@@ -90,10 +91,12 @@ FILE is the group's link. The group does not change. One member with copies is e
 			if cmd.Flags().Changed("at") {
 				return console.UsageError(cmd, "--at needs --sealed")
 			}
-			if req.Key, err = readRecoveryKey(con, keyFile); err != nil {
+			req.Key, err = readRecoveryKey(con, keyFile)
+			if err != nil {
 				return err
 			}
-			if req.File, err = console.AbsolutePath(args[0]); err != nil {
+			req.File, err = console.AbsolutePath(args[0])
+			if err != nil {
 				return err
 			}
 			return runGroupOp(con, cmd, "restore", req)

@@ -174,7 +174,8 @@ func memberOpCommand(con *console.Console, op, args, short string) *cobra.Comman
 				req.Everyone, req.Role = args[0] == everyone, args[1]
 			}
 			if !req.Everyone {
-				if req.Peer, err = findMember(con, cmd, req.Group, args[0]); err != nil {
+				req.Peer, err = findMember(con, cmd, req.Group, args[0])
+				if err != nil {
 					return err
 				}
 			}

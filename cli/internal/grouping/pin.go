@@ -74,7 +74,8 @@ phrase can open it.`,
 			}
 
 			var err error
-			if req.Replicas, err = parseReplicas(cmd, replicas); err != nil {
+			req.Replicas, err = parseReplicas(cmd, replicas)
+			if err != nil {
 				return err
 			}
 
@@ -85,7 +86,8 @@ phrase can open it.`,
 				return pinFromStdin(con, cmd, req)
 			}
 
-			if req, err = makePinRequest(req, args[0]); err != nil {
+			req, err = makePinRequest(req, args[0])
+			if err != nil {
 				return err
 			}
 			return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
@@ -117,7 +119,8 @@ phrase can open it.`,
 }
 
 func makePinRequest(req groups.PinRequest, what string) (_ groups.PinRequest, err error) {
-	if req.What, err = console.AbsoluteIfPath(what); err != nil {
+	req.What, err = console.AbsoluteIfPath(what)
+	if err != nil {
 		return req, err
 	}
 	if _, here := os.Lstat(req.What); here == nil {

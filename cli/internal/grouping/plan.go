@@ -43,8 +43,11 @@ func planOpCommand(con *console.Console, use, short string) *cobra.Command {
 			for i, word := range form {
 				if word == "ROLE" {
 					req.Role = args[i]
-				} else if req.Peer, err = findMember(con, cmd, req.Group, args[i]); err != nil {
-					return err
+				} else {
+					req.Peer, err = findMember(con, cmd, req.Group, args[i])
+					if err != nil {
+						return err
+					}
 				}
 			}
 			return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {

@@ -49,7 +49,8 @@ without this device. Their changes since then are lost when they meet it.`,
 		Args: console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var err error
-			if req.Key, err = readRecoveryKey(con, keyFile); err != nil {
+			req.Key, err = readRecoveryKey(con, keyFile)
+			if err != nil {
 				return err
 			}
 			return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {

@@ -64,7 +64,8 @@ func askRecoveryWords(ctx context.Context, con *console.Console) (text string, e
 // it does not exist.
 func useOrCreateRecoveryFile(ctx context.Context, con *console.Console, req *groups.PinRequest, path string) (created bool, err error) {
 	r, _, err := readRecoveryFile(ctx, con, path)
-	if created = errors.Is(err, fs.ErrNotExist); created {
+	created = errors.Is(err, fs.ErrNotExist)
+	if created {
 		r = seal.NewRecovery()
 		err = createRecoveryFile(path, r)
 	}
@@ -104,7 +105,8 @@ func saveLinkInRecoveryFile(con *console.Console, file, text string) error {
 	if now == old {
 		return nil
 	}
-	if file, err = filepath.EvalSymlinks(file); err != nil {
+	file, err = filepath.EvalSymlinks(file)
+	if err != nil {
 		return err
 	}
 	return osfile.WriteFile(file, []byte(now))

@@ -71,7 +71,8 @@ func pinSealed(con *console.Console, cmd *cobra.Command, req groups.PinRequest, 
 	if req.Adopt || req.Literal || what == console.FromStdin {
 		return console.UsageError(cmd, "--sealed needs a path, and can't be combined with --adopt or --literal")
 	}
-	if req.Path, err = console.AbsolutePath(what); err == nil {
+	req.Path, err = console.AbsolutePath(what)
+	if err == nil {
 		_, err = os.Stat(req.Path)
 	}
 	if err != nil {
@@ -81,7 +82,8 @@ func pinSealed(con *console.Console, cmd *cobra.Command, req groups.PinRequest, 
 	return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
 		created, begun := false, false
 		if f.recoveryFile != "" {
-			if created, err = useOrCreateRecoveryFile(ctx, con, &req, f.recoveryFile); err != nil {
+			created, err = useOrCreateRecoveryFile(ctx, con, &req, f.recoveryFile)
+			if err != nil {
 				return err
 			}
 		}
@@ -156,7 +158,8 @@ func saveOrPrintGroupLink(con *console.Console, s *groups.Sealed, file string) {
 	show := s.First
 	if file != "" && file != console.FromStdin {
 		err := saveLinkInRecoveryFile(con, file, s.Link)
-		if show = err != nil; show {
+		show = err != nil
+		if show {
 			con.ReportError(fmt.Errorf("save the link of the group in %s: %w", share.Escape(file), err))
 		}
 	}

@@ -37,7 +37,8 @@ func restoreSealed(con *console.Console, cmd *cobra.Command, o sealedRestoreFlag
 	if keyFile == "" {
 		return console.UsageError(cmd, "--sealed needs --key FILE, or --key - for standard input")
 	}
-	if o.at, err = con.ReadAtFlag(cmd); err != nil {
+	o.at, err = con.ReadAtFlag(cmd)
+	if err != nil {
 		return err
 	}
 	r, texts, err := readRecoveryFile(cmd.Context(), con, keyFile)
@@ -59,7 +60,8 @@ func restoreSealed(con *console.Console, cmd *cobra.Command, o sealedRestoreFlag
 		}
 		links = append(links, link)
 	}
-	if o.dir, err = console.AbsolutePath(o.dir); err != nil {
+	o.dir, err = console.AbsolutePath(o.dir)
+	if err != nil {
 		return err
 	}
 	s, err := config.Read(con, cmd)

@@ -122,7 +122,8 @@ func splitShell(line, breaks string) (words []string, last shellWord) {
 		case last.quote == '\'' && c != '\'':
 		case c == '\\' && (last.quote == 0 || (i+1 < len(line) && strings.IndexByte("\"\\$`", line[i+1]) >= 0)):
 			begun = true
-			if i++; i == len(line) {
+			i++
+			if i == len(line) {
 				return words, last
 			}
 		case c == last.quote:

@@ -163,7 +163,8 @@ func newCompletionFunc(con *console.Console, alsoPaths bool, first cobra.Complet
 		}
 		var found []string
 		if first != nil {
-			if found, _ = first(cmd, args, typed); len(found) > 0 {
+			found, _ = first(cmd, args, typed)
+			if len(found) > 0 {
 				return found, cobra.ShellCompDirectiveNoFileComp
 			}
 		}

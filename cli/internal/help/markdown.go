@@ -262,11 +262,13 @@ func cellWidths(rows [][]string, columns int) []int {
 	for done, i := range order {
 		share := room / (len(order) - done)
 		if widths[i] > share {
-			if widths[i] = max(share, least[i]); widths[i] < cellMin {
+			widths[i] = max(share, least[i])
+			if widths[i] < cellMin {
 				return nil
 			}
 		}
-		if room -= widths[i]; room < 0 {
+		room -= widths[i]
+		if room < 0 {
 			return nil
 		}
 	}

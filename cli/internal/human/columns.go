@@ -48,7 +48,8 @@ func Clip(s string, columnsMax int) string {
 	}
 	n := 1 // the ellipsis
 	for i, r := range s {
-		if n += runeWidth(r); n > columnsMax {
+		n += runeWidth(r)
+		if n > columnsMax {
 			return s[:i] + "…"
 		}
 	}

@@ -18,7 +18,8 @@ const noteColumnsMax = 60
 
 // NoteSuffix formats a publisher's note for the end of a line.
 func NoteSuffix(note string) string {
-	if note = strings.TrimSpace(note); note == "" {
+	note = strings.TrimSpace(note)
+	if note == "" {
 		return ""
 	}
 	return `: "` + Clip(share.Escape(note), noteColumnsMax) + `"`

@@ -35,7 +35,8 @@ const labelMax = 12
 func cutLabel(line string) (label, rest string) {
 	_, rest, _ = strings.Cut(line, "  ")
 	rest = strings.TrimLeft(rest, " ")
-	if label = strings.TrimSuffix(line, rest); Width(label) > labelMax {
+	label = strings.TrimSuffix(line, rest)
+	if Width(label) > labelMax {
 		return "", line
 	}
 	return label, rest

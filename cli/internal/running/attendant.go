@@ -42,7 +42,8 @@ func attendDesktop(ctx context.Context, con *console.Console, use *connect.Sessi
 	running.Go(func() {
 		a.logFailure(service.RepairEntries(con.IO.Env, use.Settings.Home))
 		var err error
-		if a.shell, err = desktop.Open(ctx, con.IO.Env); err != nil {
+		a.shell, err = desktop.Open(ctx, con.IO.Env)
+		if err != nil {
 			a.log.Debug("no notifications and no tray icon", "err", err)
 			return
 		}

@@ -50,7 +50,8 @@ unless --relay says otherwise. It keeps the port of --listen for later starts.`,
 func runBootstrapPeer(con *console.Console, cmd *cobra.Command, closed bool) (err error) {
 	madeKey := false
 	if closed {
-		if madeKey, err = config.CloseNetwork(con, cmd); err != nil {
+		madeKey, err = config.CloseNetwork(con, cmd)
+		if err != nil {
 			return err
 		}
 	}

@@ -29,7 +29,8 @@ func runDoor(con *console.Console, cmd *cobra.Command, req doors.DoorRequest, br
 		return err
 	}
 	var leftOut error
-	if req.Paths, leftOut = selectSendable(req.Paths); leftOut != nil && len(req.Paths) == 0 {
+	req.Paths, leftOut = selectSendable(req.Paths)
+	if leftOut != nil && len(req.Paths) == 0 {
 		return leftOut
 	}
 	if err := req.Check(); err != nil { // bad input starts no daemon
@@ -63,7 +64,8 @@ func selectSendable(paths []string) (good []string, leftOut error) {
 		if err == nil {
 			err = doors.DoorRequest{Paths: []string{abs}}.Check()
 		}
-		if leftOut = cmp.Or(leftOut, err); err == nil {
+		leftOut = cmp.Or(leftOut, err)
+		if err == nil {
 			good = append(good, abs)
 		}
 	}

@@ -72,10 +72,12 @@ func printIDAndAddrs(_ context.Context, con *console.Console, use *connect.Sessi
 func printPeerWords(con *console.Console, use *connect.Session, args []string) (err error) {
 	p := use.Hello().PeerID
 	if len(args) > 0 {
-		if args[0], err = con.ExpandDevice(args[0]); err != nil {
+		args[0], err = con.ExpandDevice(args[0])
+		if err != nil {
 			return err
 		}
-		if p, err = share.ReadTrust(use.Settings.Home).ParsePublisher(args[0]); err != nil {
+		p, err = share.ReadTrust(use.Settings.Home).ParsePublisher(args[0])
+		if err != nil {
 			return err
 		}
 	}

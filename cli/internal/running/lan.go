@@ -58,7 +58,8 @@ func runLAN(con *console.Console, cmd *cobra.Command, req control.ProbeRequest) 
 		if err := node.CheckProbe(r); err != nil {
 			return console.UsageError(cmd, "--probe %s", err).WithHint("write it like 192.168.1.0/24")
 		}
-		if probed = r; isBeyondOwnNetworks(r) {
+		probed = r
+		if isBeyondOwnNetworks(r) {
 			con.PrintWarning("%s reaches beyond this device's own networks, and devices behind a router do not answer a probe; for them, use --peer IP:PORT or a bootstrap peer", r)
 		}
 	}

@@ -85,7 +85,8 @@ func NoteNewOffers(con *console.Console, s *config.Settings, library *share.Libr
 		if o.State != share.OfferWaiting {
 			continue
 		}
-		if waiting[o.ID] = true; !noted[o.ID] {
+		waiting[o.ID] = true
+		if !noted[o.ID] {
 			con.PrintNote("%s sends %s; to accept it, run p2pshare inbox accept %s", con.Devices().PeerWithID(o.From, o.Alias), offerText(o), o.ID)
 		}
 	}
@@ -126,7 +127,8 @@ func AcceptWaitingOffers(ctx context.Context, con *console.Console, use *connect
 
 func runInboxAccept(con *console.Console, cmd *cobra.Command, ids []string, req offers.InboxRequest) (err error) {
 	if req.Dir != "" {
-		if req.Dir, err = console.AbsolutePath(req.Dir); err != nil {
+		req.Dir, err = console.AbsolutePath(req.Dir)
+		if err != nil {
 			return err
 		}
 	}

@@ -44,7 +44,8 @@ func requestFiles(con *console.Console, cmd *cobra.Command, args []string, f rec
 	}
 	req.AskRequest = f.AskRequest
 	req.Ask, req.Expire, req.WebPage = true, f.expire.Seconds(), s.TakeWebPageForRequest()
-	if req.Max, err = human.ParseSize(f.max); err != nil {
+	req.Max, err = human.ParseSize(f.max)
+	if err != nil {
 		return console.UsageError(cmd, "--max %q is not a size", f.max)
 	}
 	ctx, cancel := connect.WithTimeout(cmd.Context(), s.Timeout)

@@ -251,11 +251,14 @@ func makeSendRequest(ctx context.Context, con *console.Console, paths []string, 
 	for _, path := range paths {
 		if path == console.FromStdin {
 			path, clean, err = spoolStdin(ctx, con, f.name)
-		} else if path, err = console.AbsolutePath(path); err == nil {
-			if _, missing := os.Stat(path); missing != nil {
-				name := filepath.Base(path)
-				if err = console.AddMissingPathHint(path, missing); err == missing && len(paths) > 1 && !strings.Contains(name, ".") {
-					err = console.WithHint(err, "to a device or a contact: --to "+fault.QuoteForShell(name), fault.Failed)
+		} else {
+			path, err = console.AbsolutePath(path)
+			if err == nil {
+				if _, missing := os.Stat(path); missing != nil {
+					name := filepath.Base(path)
+					if err = console.AddMissingPathHint(path, missing); err == missing && len(paths) > 1 && !strings.Contains(name, ".") {
+						err = console.WithHint(err, "to a device or a contact: --to "+fault.QuoteForShell(name), fault.Failed)
+					}
 				}
 			}
 		}
@@ -273,7 +276,8 @@ func applyExcludeFlags(ctx context.Context, con *console.Console, typed []string
 	if len(typed) == 0 || len(req.Paths) == 0 {
 		return nil
 	}
-	if req.Exclude, err = con.ReadExcludeFlags(ctx, typed, req.Paths); err != nil {
+	req.Exclude, err = con.ReadExcludeFlags(ctx, typed, req.Paths)
+	if err != nil {
 		return err
 	}
 	req.Paths = slices.DeleteFunc(req.Paths, func(path string) bool {

@@ -198,7 +198,8 @@ func (s *sendPrinter) printReachLine(text string, obstacles ...api.Obstacle) {
 	s.eraseLastLine(s.reach)
 	s.con.PrintRows(line)
 	s.taking = ""
-	if s.reach = line; s.con.PrintRemedies(obstacles) {
+	s.reach = line
+	if s.con.PrintRemedies(obstacles) {
 		s.reach = ""
 	}
 }

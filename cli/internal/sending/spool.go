@@ -77,7 +77,8 @@ const (
 
 func createSpoolDir(parent string) (dir string, lock *flock.Flock, err error) {
 	for {
-		if dir, err = os.MkdirTemp(parent, spoolPrefix); err != nil {
+		dir, err = os.MkdirTemp(parent, spoolPrefix)
+		if err != nil {
 			return "", nil, err
 		}
 		lock = flock.New(filepath.Join(dir, spoolLock))

@@ -33,7 +33,8 @@ the line to type on each device.`,
 			if err != nil {
 				return err
 			}
-			if inst.command, err = chooseCommand(cmd, args, closed); err != nil {
+			inst.command, err = chooseCommand(cmd, args, closed)
+			if err != nil {
 				return err
 			}
 			if err := copySettings(con, cmd, &inst); err != nil {
@@ -101,7 +102,8 @@ func copySettings(con *console.Console, cmd *cobra.Command, inst *installation) 
 	if s.FindProxy(con) != nil {
 		con.PrintNote("the proxy is not written into the unit file, which others can read: if the service needs it, write proxy = \"URL\" into %s", share.Escape(s.FilePath()))
 	}
-	if inst.settings, err = s.OverridesAsVariables(); err == nil && s.IsSet("folder") {
+	inst.settings, err = s.OverridesAsVariables()
+	if err == nil && s.IsSet("folder") {
 		inst.folder, err = console.AbsolutePath(s.Values["folder"].Text())
 	}
 	return err

@@ -71,10 +71,12 @@ func (m Menus) Switch(running *config.Settings, on bool) (paths []string, err er
 	if !on {
 		return m.removeEntries(record)
 	}
-	if record.Program, err = programPath(); err != nil {
+	record.Program, err = programPath()
+	if err != nil {
 		return nil, err
 	}
-	if record.Settings, err = running.OverridesAsVariables(); err != nil {
+	record.Settings, err = running.OverridesAsVariables()
+	if err != nil {
 		return nil, err
 	}
 	for _, name := range proxyVariables { // they may have a password, but only this user can read the record
@@ -82,7 +84,8 @@ func (m Menus) Switch(running *config.Settings, on bool) (paths []string, err er
 			record.Settings = append(record.Settings, name+"="+value)
 		}
 	}
-	if paths, err = m.writeEntries(&record); err != nil {
+	paths, err = m.writeEntries(&record)
+	if err != nil {
 		m.removeEntries(record) // the first error is the one to report
 		return nil, err
 	}

@@ -28,7 +28,8 @@ func programPath() (string, error) {
 	if err != nil {
 		return program, nil
 	}
-	if called, err = filepath.Abs(called); err != nil {
+	called, err = filepath.Abs(called)
+	if err != nil {
 		return program, nil
 	}
 	if info, err := os.Stat(called); err != nil || !os.SameFile(info, real) {

@@ -122,7 +122,8 @@ func installationFromFlags(con *console.Console, cmd *cobra.Command) (installati
 	if err != nil {
 		return inst, err
 	}
-	if inst.home = home; inst.system {
+	inst.home = home
+	if inst.system {
 		return inst, nil
 	}
 	configDir := cmp.Or(con.IO.Env("XDG_CONFIG_HOME"), filepath.Join(con.IO.Env("HOME"), ".config"))

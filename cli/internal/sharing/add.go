@@ -119,7 +119,8 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 	if err != nil {
 		return err
 	}
-	if requests, err = applyExcludeFlags(cmd.Context(), con, f.Exclude, requests); err != nil {
+	requests, err = applyExcludeFlags(cmd.Context(), con, f.Exclude, requests)
+	if err != nil {
 		return err
 	}
 	if f.link {
@@ -277,7 +278,8 @@ func (f *addFlags) makeRequests(cmd *cobra.Command, paths []string) ([]control.A
 
 		req := f.AddRequest
 		var err error
-		if req.Path, err = here.AbsolutePath(path); err != nil {
+		req.Path, err = here.AbsolutePath(path)
+		if err != nil {
 			return nil, err
 		}
 		requests = append(requests, req)

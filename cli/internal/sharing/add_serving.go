@@ -87,7 +87,8 @@ func (p *servingPrinter) printReach(now share.LinkReach) {
 		return
 	}
 	p.progress.EraseBar()
-	if p.reach = now; now == share.LinkAnywhere {
+	p.reach = now
+	if now == share.LinkAnywhere {
 		p.con.PrintNote("the files can now be downloaded from anywhere")
 	} else {
 		p.con.PrintNote("the files can now be downloaded on this network only")

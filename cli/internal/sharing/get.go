@@ -87,7 +87,8 @@ and the exit code is 12.`,
 		Args: func(cmd *cobra.Command, args []string) error { return checkGetArgs(con, cmd, args) },
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if len(args) == 0 {
-				if args, err = askCode(con, cmd); err != nil {
+				args, err = askCode(con, cmd)
+				if err != nil {
 					return err
 				}
 			}
@@ -96,7 +97,8 @@ and the exit code is 12.`,
 				return getByCode(con, cmd, what, f)
 			}
 
-			if f.At, err = con.ReadAtFlag(cmd); err != nil {
+			f.At, err = con.ReadAtFlag(cmd)
+			if err != nil {
 				return err
 			}
 			if !f.Literal {
@@ -189,7 +191,8 @@ func runGet(con *console.Console, cmd *cobra.Command, what string, f getFlags) (
 	if err != nil {
 		return err
 	}
-	if f.From, err = con.ExpandDevice(f.From); err != nil {
+	f.From, err = con.ExpandDevice(f.From)
+	if err != nil {
 		return err
 	}
 

@@ -76,7 +76,8 @@ func findSameName(all []string, literal bool) (first, second string, found bool)
 
 // getEach downloads into one folder, and prints each failure, which stops no other download. noun is what they are called.
 func getEach(con *console.Console, cmd *cobra.Command, all []string, f getFlags, noun string) (failed int, err error) {
-	if f.dir, err = makeOutputDir(con, cmd, f.output); err != nil {
+	f.dir, err = makeOutputDir(con, cmd, f.output)
+	if err != nil {
 		return 0, err
 	}
 	f.output, f.isOneOfMany = "", true
@@ -103,7 +104,8 @@ func makeOutputDir(con *console.Console, cmd *cobra.Command, output string) (dir
 	if err != nil || output == "" {
 		return "", err
 	}
-	if dir, err = console.AbsolutePath(output); err != nil {
+	dir, err = console.AbsolutePath(output)
+	if err != nil {
 		return "", err
 	}
 	if err := share.CheckMounted(s.Home, dir); err != nil {

@@ -59,7 +59,8 @@ downloads are summed up; -v lists each.`,
 				return err
 			}
 			req := control.EntriesRequest{What: args[0], Literal: literal, Peers: s.TakePeersForRequest()}
-			if req.At, err = con.ReadAtFlag(cmd); err != nil {
+			req.At, err = con.ReadAtFlag(cmd)
+			if err != nil {
 				return err
 			}
 			return connect.Run(ctx, con, s, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {

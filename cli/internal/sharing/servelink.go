@@ -100,10 +100,12 @@ func (f *serveLinkFlags) makeRequest(cmd *cobra.Command, what string) (req links
 	if f.ReceiveFiles < 1 {
 		return req, console.UsageError(cmd, "--receive-files must be at least 1")
 	}
-	if req.ReceiveBytes, err = human.ParseSize(f.max); err != nil {
+	req.ReceiveBytes, err = human.ParseSize(f.max)
+	if err != nil {
 		return req, console.UsageError(cmd, "--receive-max %q is not a size", f.max)
 	}
-	if req.What, err = console.AbsoluteIfPath(what); err != nil {
+	req.What, err = console.AbsoluteIfPath(what)
+	if err != nil {
 		return req, err
 	}
 	_, here := os.Stat(req.What)
@@ -111,12 +113,14 @@ func (f *serveLinkFlags) makeRequest(cmd *cobra.Command, what string) (req links
 		return req, here
 	}
 	if here == nil && !f.Literal {
-		if req.Path, err = console.AbsolutePath(req.What); err != nil {
+		req.Path, err = console.AbsolutePath(req.What)
+		if err != nil {
 			return req, err
 		}
 	}
 	if f.Receive != "" {
-		if req.Receive, err = console.AbsolutePath(f.Receive); err != nil {
+		req.Receive, err = console.AbsolutePath(f.Receive)
+		if err != nil {
 			return req, err
 		}
 		if !console.IsDir(req.Receive) {

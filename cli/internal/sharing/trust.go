@@ -156,7 +156,8 @@ func changeTrust(con *console.Console, cmd *cobra.Command, op string, req contro
 		return err
 	}
 	for _, text := range []*string{&req.Who, &req.What} {
-		if *text, err = con.ExpandDevice(*text); err != nil {
+		*text, err = con.ExpandDevice(*text)
+		if err != nil {
 			return err
 		}
 	}

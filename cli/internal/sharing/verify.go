@@ -38,7 +38,8 @@ files are never changed: if one no longer matches, this device stops serving it.
 			defer cancel()
 			req := control.VerifyRequest{Peers: s.TakePeersForRequest()}
 			if len(args) == 1 {
-				if req.What, err = console.AbsoluteIfPath(args[0]); err != nil {
+				req.What, err = console.AbsoluteIfPath(args[0])
+				if err != nil {
 					return err
 				}
 				if req.What == "" {

@@ -31,7 +31,8 @@ func (a *action) printConflicts(ctx context.Context) error {
 			a.printConflict(c, len(all) == 1)
 		}
 	}
-	if a.con.Out.Flush(); len(all) == 0 {
+	a.con.Out.Flush()
+	if len(all) == 0 {
 		a.con.PrintNote("%s has no conflict", a.con.TildePath(a.path))
 	} else if !a.con.JSON {
 		a.con.PrintNote("p2pshare sync --keep newer %s keeps the newer versions; in place of newer, name a device or write both; or name one file", a.con.FolderArgument(a.path))
@@ -45,7 +46,8 @@ func (a *action) printConflict(c syncfiles.ComparedConflict, inFull bool) {
 	var rows [][]string
 	authors := map[share.Path]string{}
 	for i, v := range c.Versions {
-		if authors[v.Path] = cmp.Or(v.By, "?"); slices.ContainsFunc(c.Versions[:i], func(other share.SyncVersion) bool { return other.By == v.By }) {
+		authors[v.Path] = cmp.Or(v.By, "?")
+		if slices.ContainsFunc(c.Versions[:i], func(other share.SyncVersion) bool { return other.By == v.By }) {
 			authors[v.Path] += fmt.Sprintf(" (%d)", i+1)
 		}
 		rows = append(rows, []string{"    " + authors[v.Path], human.MomentText(v.Time, time.Now()), human.Size(v.Size), share.Escape(path.Base(string(v.Path)))})

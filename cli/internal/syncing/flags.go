@@ -69,7 +69,8 @@ func (f *syncFlags) listActions(cmd *cobra.Command) (actions []string) {
 
 func (f *syncFlags) checkArgs(cmd *cobra.Command, args []string) error {
 	changed, actions := cmd.Flags().Changed, f.listActions(cmd)
-	switch f.action = strings.Join(actions, ""); {
+	f.action = strings.Join(actions, "")
+	switch {
 	case len(actions) > 1:
 		return console.UsageError(cmd, "--%s and --%s exclude each other", actions[0], actions[1])
 	case (changed("exclude") || changed("expire")) && (len(actions) > 0 || len(args) == 0):
@@ -93,7 +94,8 @@ func (f *syncFlags) checkArgs(cmd *cobra.Command, args []string) error {
 	case f.undo && len(args) > 1:
 		return f.parseUndoTarget(cmd, strings.Join(args[:len(args)-1], " "))
 	case f.pause && len(args) == 2:
-		if f.pauseFor, _ = human.ParseSpan(args[0]); f.pauseFor < time.Second {
+		f.pauseFor, _ = human.ParseSpan(args[0])
+		if f.pauseFor < time.Second {
 			return console.UsageError(cmd, "%q is no length of a pause", args[0]).WithHint("p2pshare sync --pause 2h ~/notes")
 		}
 	case (f.undo || f.pause) && len(args) == 1 && looksLikeStepOrTime(args[0]):
@@ -119,7 +121,8 @@ func (f *syncFlags) parseUndoTarget(cmd *cobra.Command, text string) error {
 		return nil
 	}
 	at, ok := human.ParseMoment(text, time.Now())
-	switch f.undoTime = at; {
+	f.undoTime = at
+	switch {
 	case !ok:
 		return console.UsageError(cmd, "%q is neither the number of a step nor a time", text).WithHint("write it as in 3, 2h, 9am, 14:02, yesterday 18:00 or 2026-12-20 09:15, and then one PATH")
 	case at.After(time.Now()):

@@ -148,7 +148,8 @@ func (a *action) undoChanges(ctx context.Context) error {
 		}
 	}
 	req.DryRun, req.Through = false, o.Through
-	if o, err = a.sendRequest(ctx, syncfiles.PathUndo, req); err != nil {
+	o, err = a.sendRequest(ctx, syncfiles.PathUndo, req)
+	if err != nil {
 		return err
 	}
 	a.printOutcome(ctx, o, undoneLines(o)...)

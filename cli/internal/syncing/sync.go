@@ -84,12 +84,14 @@ func runSync(con *console.Console, cmd *cobra.Command, args []string, f syncFlag
 	case f.restore:
 		req.Answer = string(share.SyncRestore)
 	case f.action == "":
-		if req.Code, req.Dir, err = splitSyncArgs(cmd, args); err != nil {
+		req.Code, req.Dir, err = splitSyncArgs(cmd, args)
+		if err != nil {
 			return err
 		}
 	}
 	if req.Dir != "" {
-		if req.Dir, err = con.ExpandHome(req.Dir); err == nil {
+		req.Dir, err = con.ExpandHome(req.Dir)
+		if err == nil {
 			req.Dir, err = console.AbsolutePath(req.Dir)
 		}
 	}
@@ -166,7 +168,8 @@ func startSyncing(con *console.Console, cmd *cobra.Command, req control.SyncRequ
 	if err != nil {
 		return err
 	}
-	if s.SharesNothing = true; req.Code != "" {
+	s.SharesNothing = true
+	if req.Code != "" {
 		req.Peers = s.TakePeersForRequest()
 	}
 	ctx, cancel := connect.WithTimeout(cmd.Context(), s.Timeout)

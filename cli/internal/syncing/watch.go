@@ -107,7 +107,8 @@ func (w *folderWatcher) printFolder(d *control.SyncedDir) {
 	describe := func(d *control.SyncedDir) string {
 		return stateLine(con, d, false) + strings.Join(attentionLines(con, d), "\n")
 	}
-	if before = cmp.Or(before, d); w.printed[d.Dir] == "" {
+	before = cmp.Or(before, d)
+	if w.printed[d.Dir] == "" {
 		w.printed[d.Dir] = describe(before)
 	}
 	for _, name := range devicesOnlyIn(d, before) {
@@ -143,7 +144,8 @@ func (w *folderWatcher) printInvitationNews(dirs []*control.SyncedDir) (stillOpe
 	switch {
 	case i >= 0 && len(devicesOnlyIn(dirs[i], before)) > 0:
 	case i < 0 || (dirs[i].Code != before.Code && !dirs[i].Expires.After(before.Expires)): // a later code hides this one
-		if w.endedAt = cmp.Or(w.endedAt, time.Now()); time.Since(w.endedAt) < joinMax {
+		w.endedAt = cmp.Or(w.endedAt, time.Now())
+		if time.Since(w.endedAt) < joinMax {
 			return true
 		}
 		con.PrintNote("the code works no longer; p2pshare sync %s makes another one", con.FolderArgument(before.Dir))

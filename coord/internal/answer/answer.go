@@ -171,7 +171,8 @@ func AddJoinMembers(a *wire.Answer, s *pinset.State, joined pinset.Peer) {
 	slices.SortStableFunc(all, func(x, y pinset.Member) int { return int(y.Vote) - int(x.Vote) })
 	room := pageBytes
 	for _, x := range all {
-		if room -= maxMemberJSONSize(x); room < 0 {
+		room -= maxMemberJSONSize(x)
+		if room < 0 {
 			return
 		}
 		a.Members = append(a.Members, newMember(s, x))

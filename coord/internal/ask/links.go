@@ -64,7 +64,8 @@ func (l *Links) Ask(ctx context.Context, to peer.AddrInfo, o wire.Opening, r wir
 	var a wire.Answer
 	c, err := l.getOrDialMember(ctx, to, o)
 	if err == nil {
-		if a, err = c.Ask(ctx, r); err != nil {
+		a, err = c.Ask(ctx, r)
+		if err != nil {
 			err = raftnode.HandedOnError{Err: err}
 		}
 	}

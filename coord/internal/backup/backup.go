@@ -116,7 +116,8 @@ func Read(r io.Reader) (e node.Envelope, h Header, s *pinset.State, err error) {
 	if err != nil {
 		return invalid("its first line: %w", err)
 	}
-	if e, err = node.DecodeEnvelope(line[:len(line)-1]); err != nil {
+	e, err = node.DecodeEnvelope(line[:len(line)-1])
+	if err != nil {
 		return invalid("its first line: %w", err)
 	}
 	data, err := e.Open(node.KindBackup)
@@ -141,7 +142,8 @@ func Read(r io.Reader) (e node.Envelope, h Header, s *pinset.State, err error) {
 	}
 	sum, size := sha256.New(), counter(0)
 	body := io.TeeReader(io.LimitReader(in, h.Size), io.MultiWriter(sum, &size))
-	if s, err = pinset.Decode(body); err != nil {
+	s, err = pinset.Decode(body)
+	if err != nil {
 		return invalid("its state: %w", err)
 	}
 	if n, _ := io.Copy(io.Discard, body); n > 0 {

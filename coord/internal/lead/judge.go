@@ -117,7 +117,8 @@ func mustDistrust(asked, failed, failedEarlier int) bool {
 func countUnprovenUpToLimit(state *pinset.State, p pinset.Peer) (n int) {
 	for pin := range state.Pins(content.ID{}) {
 		if slices.Contains(pin.Unproven, p) {
-			if n++; n == judgeMore {
+			n++
+			if n == judgeMore {
 				break
 			}
 		}

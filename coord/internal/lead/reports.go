@@ -124,7 +124,8 @@ func (r *reportTracker) timeSinceLastReport(p pinset.Peer, grace time.Duration) 
 	suspectAt := suspicionTimeout(grace)
 	if !reported {
 		suspectAt = firstReportTimeout(grace)
-		if at, reported = r.awaited[p]; !reported {
+		at, reported = r.awaited[p]
+		if !reported {
 			at = now
 			if r.membersSeen {
 				at = now.Add(reportLag)

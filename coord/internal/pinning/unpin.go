@@ -36,7 +36,8 @@ func (pn *Pinner) UnpinContent(ctx context.Context, cl Client, id content.ID, or
 		}
 	}
 	done := &report.Unpinned{Others: pn.mentionOtherPinners(cl, names, id)}
-	if done.Index, err = cl.UnpinContent(ctx, id, report.ExpectAny); err != nil {
+	done.Index, err = cl.UnpinContent(ctx, id, report.ExpectAny)
+	if err != nil {
 		return nil, err
 	}
 	return done, pn.completeUnpin(ctx, cl, id, names, order.Now, done)
@@ -53,7 +54,8 @@ func (pn *Pinner) UnpinName(ctx context.Context, cl Client, name share.Name, exp
 		id = h[0].ID
 	}
 	others := pn.mentionOtherPinners(cl, []string{string(name)}, id)
-	if done.Index, err = cl.Unpin(ctx, string(name), expect); err != nil || id.IsZero() {
+	done.Index, err = cl.Unpin(ctx, string(name), expect)
+	if err != nil || id.IsZero() {
 		return done, err
 	}
 	done.Others = others
@@ -127,7 +129,8 @@ func (pn *Pinner) completeUnpin(ctx context.Context, cl Client, id content.ID, n
 		done.EarlierStay = len(earlier) > 0
 	}
 	for batch := range slices.Chunk(unneeded, idsPerRequest) {
-		if done.Silent, err = cl.Discard(ctx, batch, done.Index); err != nil {
+		done.Silent, err = cl.Discard(ctx, batch, done.Index)
+		if err != nil {
 			return err
 		}
 	}

@@ -199,7 +199,8 @@ func (c *Away) applyTo(s *State) (_ outcome, subject string) {
 				continue
 			}
 			m := *old
-			if change(&m); m.Away != old.Away || m.Unproven != old.Unproven {
+			change(&m)
+			if m.Away != old.Away || m.Unproven != old.Unproven {
 				putRecord(s, &s.members, &m)
 				changed = append(changed, word+" "+string(p))
 			}

@@ -382,7 +382,8 @@ func (s *State) FindExpired(wall int64, now func(index uint64) int64) (at int64,
 	tokens, looked := at, 0
 	at = 0
 	for p, earlier := range s.pinsExpiringBy(wall) {
-		if looked++; looked > dueSearchMax {
+		looked++
+		if looked > dueSearchMax {
 			before = min(before, p.expiresAt())
 			break
 		}

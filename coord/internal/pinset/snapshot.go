@@ -208,7 +208,8 @@ func (s *State) loadRecord(t tag, d *codec) (valid bool) {
 // decodeAndAppendRecord reads the next record into r, which is empty, and adds r to t. It returns false if r is not in
 // order, or if the table has too many records.
 func decodeAndAppendRecord[T record](s *State, d *codec, t *table[T], r T, most int) (valid bool) {
-	if r.readOrWriteFields(d); d.err != nil {
+	r.readOrWriteFields(d)
+	if d.err != nil {
 		return false
 	}
 	if end, found := t.lastRecord(); found && t.compare(end, r) >= 0 {

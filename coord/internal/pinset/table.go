@@ -220,7 +220,8 @@ func (t *table[T]) remove(key uint32, at func(T) int) (old T, found bool) {
 		return old, false
 	}
 	t.root = t.mutableNode(t.root)
-	if old, found = t.deleteBelow(t.root, key, at); !found {
+	old, found = t.deleteBelow(t.root, key, at)
+	if !found {
 		return old, false
 	}
 	t.length--

@@ -216,11 +216,13 @@ func (l *Log) verifyAndOpenFiles(dir string, snapshots *Snapshots) error {
 		return err
 	}
 	var err error
-	if l.watermark, l.written, err = openWatermark(dir, l.c); err != nil {
+	l.watermark, l.written, err = openWatermark(dir, l.c)
+	if err != nil {
 		return classifyReadError("watermark", err, DamagedError{})
 	}
 	l.committed.Store(l.written)
-	if l.state, err = openState(filepath.Join(dir, logDir, stateName), l.c, l.fail); err != nil {
+	l.state, err = openState(filepath.Join(dir, logDir, stateName), l.c, l.fail)
+	if err != nil {
 		return classifyReadError("state", err, DamagedError{Watermark: l.written})
 	}
 

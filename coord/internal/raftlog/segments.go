@@ -197,7 +197,8 @@ func parseFrameAt(b []byte, at int) (kind byte, payload []byte, ok bool) {
 	if at > len(b)-frameHeader {
 		return 0, nil, false
 	}
-	switch kind = b[at]; kind {
+	kind = b[at]
+	switch kind {
 	case frameCommit:
 		return kind, nil, true
 	case frameEntry, frameIndex:

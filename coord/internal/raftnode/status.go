@@ -68,7 +68,8 @@ func (n *Node) AwaitIndex(ctx context.Context, index uint64) error {
 func (n *Node) LastEntry() (term, index uint64) {
 	stats := n.Raft.Stats() // the only way to get the term of the last entry
 	number := func(key string) uint64 { x, _ := strconv.ParseUint(stats[key], 10, 64); return x }
-	if index = number("last_snapshot_index"); index > number("last_log_index") {
+	index = number("last_snapshot_index")
+	if index > number("last_log_index") {
 		return number("last_snapshot_term"), index
 	}
 	return number("last_log_term"), number("last_log_index")

@@ -94,7 +94,8 @@ func MarkIfDiskFull(x *report.Holding, size, free int64) {
 	if free < 0 || (x.Fetching && x.Done > 0) || (x.Problem != report.ProblemRoom && x.Problem != "") {
 		return
 	}
-	if x.DiskFull = missing > free || (free < DiskLeast && x.Problem == report.ProblemRoom); x.DiskFull {
+	x.DiskFull = missing > free || (free < DiskLeast && x.Problem == report.ProblemRoom)
+	if x.DiskFull {
 		x.Problem = report.ProblemRoom
 	}
 }

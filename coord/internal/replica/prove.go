@@ -106,7 +106,8 @@ func findNextMemberReplica(state *pinset.State, p pinset.Peer, from content.ID) 
 			if slices.Contains(pin.Copies, p) {
 				return pin.ID, true
 			}
-			if looked++; looked > pinsSearchedMax {
+			looked++
+			if looked > pinsSearchedMax {
 				return content.ID{}, false
 			}
 		}

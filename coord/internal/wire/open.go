@@ -201,7 +201,8 @@ func readOpeningLine(r io.Reader, max int, v any) error {
 		if b[0] == '\n' {
 			return strictjson.Decode(line, v)
 		}
-		if line = append(line, b[0]); len(line) > max {
+		line = append(line, b[0])
+		if len(line) > max {
 			return errors.New("the opening line is too long")
 		}
 	}

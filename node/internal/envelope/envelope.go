@@ -163,13 +163,16 @@ func splitCanonicalJSON(data []byte) (j envelopeJSON, ok bool) {
 
 // decode returns the envelope with these fields. Errors match ErrBad.
 func (j envelopeJSON) decode() (e Envelope, err error) {
-	if e.Sender, err = decodeSender(j.Sender); err != nil {
+	e.Sender, err = decodeSender(j.Sender)
+	if err != nil {
 		return Envelope{}, fmt.Errorf("%w: %w", ErrBad, err)
 	}
-	if e.Content, err = decodeBase64(j.Content); err != nil {
+	e.Content, err = decodeBase64(j.Content)
+	if err != nil {
 		return Envelope{}, fmt.Errorf("%w: content: %w", ErrBad, err)
 	}
-	if e.Signature, err = decodeBase64(j.Signature); err != nil {
+	e.Signature, err = decodeBase64(j.Signature)
+	if err != nil {
 		return Envelope{}, fmt.Errorf("%w: signature: %w", ErrBad, err)
 	}
 	if len(e.Signature) != ed25519.SignatureSize {

@@ -69,7 +69,8 @@ func readIdentity(path string) (crypto.PrivKey, error) {
 		return nil, err
 	}
 	defer f.Close()
-	if info, err = f.Stat(); err != nil {
+	info, err = f.Stat()
+	if err != nil {
 		return nil, err
 	}
 	if mode := info.Mode().Perm(); runtime.GOOS != "windows" && mode&0o077 != 0 && supportsFileModes(filepath.Dir(path)) {

@@ -92,7 +92,8 @@ func (p *Client) OfferRelays(ctx context.Context, offer chan<- peer.AddrInfo, co
 	var looking sync.WaitGroup
 	looking.Go(func() {
 		var err error
-		if near, err = p.dht.GetClosestPeers(ctx, string(p.Host.ID())); err != nil {
+		near, err = p.dht.GetClosestPeers(ctx, string(p.Host.ID()))
+		if err != nil {
 			p.Log.Debug("look for relays in the IPFS DHT", "err", err)
 		}
 	})
@@ -124,7 +125,8 @@ func (p *Client) findContentRelays(ctx context.Context) (found []peer.AddrInfo) 
 	ctx, cancel := context.WithTimeout(ctx, carriersWait)
 	defer cancel()
 	for c := range lifecycle.Gather(ctx, p.Providers(RelayKey())) {
-		if found = append(found, c); len(found) == carriersMax {
+		found = append(found, c)
+		if len(found) == carriersMax {
 			break
 		}
 	}

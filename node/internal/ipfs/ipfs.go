@@ -116,13 +116,15 @@ func New(c Config) (_ *Client, err error) {
 	if !p.private {
 		opts = append(opts, dht.QueryFilter(dht.PublicQueryFilter), dht.RoutingTableFilter(dht.PublicRoutingTableFilter))
 	}
-	if p.builtIn = len(c.Entries) == 0; p.builtIn {
+	p.builtIn = len(c.Entries) == 0
+	if p.builtIn {
 		p.Entries = builtInEntries()
 		// Prevent the owner of one network from filling the routing table. A DHT that the user has configured
 		// needs no such filter, and all its peers may be on one network.
 		opts = append(opts, dht.RoutingTablePeerDiversityFilter(dht.NewRTPeerDiversityFilter(c.Host, 2, 3)))
 	}
-	if p.dht, err = dht.New(c.Host, opts...); err != nil {
+	p.dht, err = dht.New(c.Host, opts...)
+	if err != nil {
 		return nil, fmt.Errorf("start client of the IPFS DHT: %w", err)
 	}
 	table := p.dht.RoutingTable()
@@ -132,7 +134,8 @@ func New(c Config) (_ *Client, err error) {
 		lifecycle.Signal(p.added)
 	}
 	if !c.Visitor {
-		if p.announcer, err = newAnnouncer(p); err != nil {
+		p.announcer, err = newAnnouncer(p)
+		if err != nil {
 			return nil, errors.Join(err, p.dht.Close())
 		}
 	}

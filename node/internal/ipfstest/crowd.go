@@ -75,7 +75,8 @@ func NewCrowd(t testing.TB, count int, seed uint64) *Crowd {
 		book.AddPubKey(id, key.GetPublic())
 		book.AddAddr(id, ma.StringCast(fmt.Sprintf("/ip4/%d.%d.0.1/tcp/4001", 44+i/250, i%250)), peerstore.PermanentAddrTTL)
 		c.servers = append(c.servers, id)
-		if c.gone[id] = i%30 < goneOf30; c.gone[id] {
+		c.gone[id] = i%30 < goneOf30
+		if c.gone[id] {
 			c.tables = append(c.tables, nil)
 			continue
 		}
@@ -125,7 +126,8 @@ func (c *Crowd) fillRoutingTables() {
 				continue
 			}
 			at := kb.CommonPrefixLen(places[i], places[j])
-			if known[at]++; known[at] <= bucketSize {
+			known[at]++
+			if known[at] <= bucketSize {
 				d.RoutingTable().TryAddPeer(c.servers[j], false, false)
 			}
 		}

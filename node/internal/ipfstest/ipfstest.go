@@ -26,7 +26,8 @@ func Servers(t *testing.T, count int) (servers []*dht.IpfsDHT) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { d.Close() })
-		if servers = append(servers, d); len(servers) > 1 {
+		servers = append(servers, d)
+		if len(servers) > 1 {
 			if err := h.Connect(t.Context(), AddrInfo(servers[0])); err != nil {
 				t.Fatal(err)
 			}

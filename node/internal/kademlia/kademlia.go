@@ -115,7 +115,8 @@ type DHT struct {
 // returns.
 func New(ctx context.Context, c Config) (_ *DHT, err error) {
 	r := &DHT{Config: c, joined: make(chan struct{})}
-	if r.records, err = r.openOrReplaceStore(); err != nil {
+	r.records, err = r.openOrReplaceStore()
+	if err != nil {
 		return nil, err
 	}
 
@@ -124,14 +125,16 @@ func New(ctx context.Context, c Config) (_ *DHT, err error) {
 		return nil, errors.Join(err, r.records.Close())
 	}
 
-	if r.Dual, err = r.newDualDHT(); err != nil {
+	r.Dual, err = r.newDualDHT()
+	if err != nil {
 		return nil, errors.Join(fmt.Errorf("start DHT: %w", err), r.records.Close())
 	}
 	r.watchRoutingTable(r.Dual.WAN)
 	r.watchRoutingTable(r.Dual.LAN)
 
 	if c.Role == Peer {
-		if r.sweep, err = newSweeper(r); err != nil {
+		r.sweep, err = newSweeper(r)
+		if err != nil {
 			return nil, errors.Join(err, r.Close(), r.CloseStore())
 		}
 	}

@@ -41,7 +41,8 @@ func (r *DHT) openOrReplaceStore() (datastore.Batching, error) {
 	if err := errors.Join(osfile.RemoveAll(aside), osfile.Rename(dir, aside)); err != nil {
 		return nil, fmt.Errorf("put aside broken DHT store: %w", err)
 	}
-	if store, err = openStore(dir); err != nil {
+	store, err = openStore(dir)
+	if err != nil {
 		return nil, fmt.Errorf("open DHT store %s: %w", dir, err)
 	}
 	return store, nil

@@ -302,7 +302,8 @@ func (b *Beacon) rescanAndJoinGroups() {
 
 	if b.system.Any() || b.found == nil {
 		var err error
-		if b.found, err = usableLinks(b.machine, b.usable); err != nil {
+		b.found, err = usableLinks(b.machine, b.usable)
+		if err != nil {
 			return // try again at the next check
 		}
 	}

@@ -15,10 +15,12 @@ func openSimulatedSockets(m netaddr.Machine, port int) (*family, error) {
 	}
 	f := &family{address: group4, open: func() (*socket, error) { return open(0) }}
 	var err error
-	if f.group, err = open(port); err != nil {
+	f.group, err = open(port)
+	if err != nil {
 		return nil, err
 	}
-	if f.own, err = f.open(); err != nil {
+	f.own, err = f.open()
+	if err != nil {
 		return nil, errors.Join(err, f.group.close())
 	}
 	f.port = addrPort(f.own.conn.LocalAddr()).Port()

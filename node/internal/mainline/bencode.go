@@ -88,7 +88,8 @@ func decodeItems(s string, depth int) (items []any, rest string) {
 	items = []any{}
 	for !strings.HasPrefix(s, "e") {
 		var item any
-		if item, s = decodeValue(s, depth-1); item == nil {
+		item, s = decodeValue(s, depth-1)
+		if item == nil {
 			return nil, ""
 		}
 		items = append(items, item)

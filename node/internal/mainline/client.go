@@ -155,7 +155,8 @@ func (c *Client) Test(ctx context.Context) {
 			}
 		})
 	}
-	if asking.Wait(); ctx.Err() == nil {
+	asking.Wait()
+	if ctx.Err() == nil {
 		c.recordLookup(nil, nil, false)
 		c.lost.Ring()
 	}
@@ -236,7 +237,8 @@ func (c *Client) recordLookup(asked map[netip.AddrPort]bool, answers []answer, i
 	defer c.changed.Ring()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.status = (Status{true, len(answers), isStrict}); len(answers) == 0 {
+	c.status = (Status{true, len(answers), isStrict})
+	if len(answers) == 0 {
 		return
 	}
 	c.known = slices.DeleteFunc(c.known, func(n node) bool { return asked[n.addr] })

@@ -82,7 +82,8 @@ func (c *Client) Meet(ctx context.Context, m Meeting) {
 	defer a.withdraw()
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: retryMin, Max: retryMax}, c.cfg.Moved) {
 		moved, began := c.cfg.Moved(), time.Now()
-		if a.place = c.lookUp(ctx, a.board.target()); len(a.place.holders) == 0 {
+		a.place = c.lookUp(ctx, a.board.target())
+		if len(a.place.holders) == 0 {
 			continue
 		}
 		a.read(a.place.items...)

@@ -154,7 +154,8 @@ func decodePresence(content []byte) (presence, error) {
 
 	if j.Time != "" {
 		var err error
-		if p.Time, err = time.Parse(time.RFC3339, j.Time); err != nil {
+		p.Time, err = time.Parse(time.RFC3339, j.Time)
+		if err != nil {
 			return p, fmt.Errorf("%w: time %.40q", errBadPresence, j.Time)
 		}
 	}

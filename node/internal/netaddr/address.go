@@ -165,7 +165,8 @@ func NetworkOfIP(ip netip.Addr) netip.Prefix {
 // IsPublic reports whether an address belongs to the public internet, according to IANA's registries of
 // special-purpose addresses. An address with the prefix of NAT64 is public if the IPv4 address in it is.
 func IsPublic(a netip.Addr) bool {
-	if a = a.Unmap(); a.Zone() != "" || !a.IsValid() {
+	a = a.Unmap()
+	if a.Zone() != "" || !a.IsValid() {
 		return false
 	}
 	if nat64.Contains(a) {

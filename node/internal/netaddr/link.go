@@ -147,7 +147,8 @@ func (o addrRoles) chooseAddrs(all []ma.Multiaddr) (chosen []ma.Multiaddr) {
 	var ways []way
 	for _, a := range all {
 		w := way{class: o.classifyAddr(a)}
-		if _, w.to = PortOf(a); Relayed(a) {
+		_, w.to = PortOf(a)
+		if Relayed(a) {
 			w.to, _ = a.ValueForProtocol(ma.P_P2P)
 		}
 		if w.class == linkOther {
@@ -157,7 +158,8 @@ func (o addrRoles) chooseAddrs(all []ma.Multiaddr) (chosen []ma.Multiaddr) {
 			continue
 		}
 		ways = append(ways, w)
-		if chosen = append(chosen, a); len(chosen) == linkAddrsMax {
+		chosen = append(chosen, a)
+		if len(chosen) == linkAddrsMax {
 			return chosen
 		}
 	}

@@ -145,7 +145,8 @@ func chooseHomeNetworkAddr(all []interfaceAddr, source netip.Addr) netip.Addr {
 			return source
 		}
 	}
-	if all = append(near, all...); len(all) > 0 {
+	all = append(near, all...)
+	if len(all) > 0 {
 		return all[0].addr
 	}
 	return netip.Addr{}

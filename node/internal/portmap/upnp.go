@@ -115,7 +115,8 @@ func findForwardingService(ctx context.Context, location string, gateway, source
 		return nil, fmt.Errorf("description of %s: %w", base, err)
 	}
 	if root.Base != "" {
-		if base, err = parseGatewayURL(gateway, base, root.Base); err != nil {
+		base, err = parseGatewayURL(gateway, base, root.Base)
+		if err != nil {
 			return nil, err
 		}
 	}

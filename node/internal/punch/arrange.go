@@ -43,7 +43,8 @@ func (x *Puncher) exchangeAddrs(ctx context.Context, p peer.ID) (to target, half
 	if err := out.WriteMsg(x.newConnectMessage(own)); err != nil {
 		return to, 0, fmt.Errorf("%w: %w", errPunchRefused, err)
 	}
-	if to, err = readConnectMessage(in); err != nil {
+	to, err = readConnectMessage(in)
+	if err != nil {
 		return to, 0, fmt.Errorf("%w: %w", errPunchRefused, err)
 	}
 	halfRTT = time.Since(sent) / 2

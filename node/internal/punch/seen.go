@@ -143,7 +143,8 @@ func (s *observedAddrs) knownAddrs() []ma.Multiaddr {
 		if c.IsClosed() {
 			continue
 		}
-		if votes[string(a.Bytes())]++; votes[string(a.Bytes())] == 1 {
+		votes[string(a.Bytes())]++
+		if votes[string(a.Bytes())] == 1 {
 			told = append(told, a)
 		}
 	}
@@ -166,7 +167,8 @@ func (s *observedAddrs) mostReportedIPv4() (most netip.Addr) {
 	votes := map[netip.Addr]int{}
 	for c, a := range s.reported {
 		if ip, ok := netaddr.IPOf(a); ok && ip.Is4() && !c.IsClosed() {
-			if votes[ip]++; votes[ip] > votes[most] {
+			votes[ip]++
+			if votes[ip] > votes[most] {
 				most = ip
 			}
 		}
@@ -236,7 +238,8 @@ func (s *observedAddrs) askRelaysForOwnAddr(ctx context.Context, transport int) 
 	err := errors.New("no relay is connected")
 	relays := s.connectedRelays(transport)
 	for _, r := range relays {
-		if answer, err = s.askRelayForOwnAddr(ctx, r, transport); err == nil {
+		answer, err = s.askRelayForOwnAddr(ctx, r, transport)
+		if err == nil {
 			break
 		}
 	}

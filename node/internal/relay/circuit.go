@@ -58,7 +58,8 @@ func (r *Relay) openCircuit(ctx context.Context, s network.Stream, from asker, a
 		return nil, status
 	}
 	c := &circuit{relay: r, from: circuitEnd{from, s}, free: func() { r.releaseCircuit(from.id, info.ID) }}
-	if status = c.negotiateWithTarget(ctx, info.ID); status != pb.Status_OK {
+	status = c.negotiateWithTarget(ctx, info.ID)
+	if status != pb.Status_OK {
 		c.free()
 		return nil, status
 	}

@@ -33,7 +33,8 @@ func (s *slots) takeSlot(p peer.ID, in netip.Prefix, now time.Time) (renewed, ok
 	if len(s.held) >= slotsMax/2 {
 		s.freeExpired(now)
 	}
-	if renewed = s.freeSlot(p); renewed {
+	renewed = s.freeSlot(p)
+	if renewed {
 		s.quota.reserveIgnoringLimit(in)
 	} else if !s.quota.reserveIfUnderLimit(in) {
 		return false, false

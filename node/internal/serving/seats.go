@@ -138,7 +138,8 @@ func (ps *Seats) awaitStreamSlot(ctx context.Context, who peer.ID, reset func() 
 	p := &seat{of: ps, peer: who, reset: reset, assigned: make(chan struct{})}
 	full := false
 	ps.withLockThenResetEvicted(func() {
-		if full = len(ps.queue) >= ps.config.Total; !full {
+		full = len(ps.queue) >= ps.config.Total
+		if !full {
 			ps.queue = append(ps.queue, p)
 			ps.admitWaitingStreams(time.Now())
 		}
@@ -209,7 +210,8 @@ func (ps *Seats) releaseStreamSlot(p *seat) {
 		return
 	}
 	ps.total--
-	if ps.taken[p.peer] = slices.Delete(mine, i, i+1); len(mine) == 1 {
+	ps.taken[p.peer] = slices.Delete(mine, i, i+1)
+	if len(mine) == 1 {
 		delete(ps.taken, p.peer)
 		ps.conns.UntagPeer(p.peer, string(ps.proto))
 	}

@@ -67,7 +67,8 @@ func dialFirstOf(ctx context.Context, preferred, second bulkDial, headStart time
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		if won, errPreferred = preferred(ctx); errPreferred == nil {
+		won, errPreferred = preferred(ctx)
+		if errPreferred == nil {
 			endBoth()
 		}
 	}()

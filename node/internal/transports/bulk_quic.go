@@ -202,7 +202,8 @@ type quicStream struct {
 }
 
 func (c *quicStream) openStream(proto protocol.ID) (err error) {
-	if c.Stream, err = c.conn.OpenStream(); err != nil {
+	c.Stream, err = c.conn.OpenStream()
+	if err != nil {
 		return err
 	}
 	return c.TryWriteAll(append([]byte{byte(len(proto))}, proto...))
@@ -210,7 +211,8 @@ func (c *quicStream) openStream(proto protocol.ID) (err error) {
 
 func (c *quicStream) awaitProtocol(ctx context.Context) (_ protocol.ID, err error) {
 	defer context.AfterFunc(ctx, func() { c.Reset() })()
-	if c.Stream, err = c.conn.AcceptStream(ctx); err != nil {
+	c.Stream, err = c.conn.AcceptStream(ctx)
+	if err != nil {
 		return "", err
 	}
 	var length [1]byte

@@ -238,7 +238,8 @@ func (s *queuedStream) Write(b []byte) (written int, err error) {
 		piece := b[written:min(len(b), written+room, written+s.queue.meter.messageMax())]
 		n, err := s.MuxedStream.Write(piece)
 		s.queue.adjustQueuedBytes(n)
-		if written += n; err != nil || written == len(b) {
+		written += n
+		if err != nil || written == len(b) {
 			return written, err
 		}
 	}

@@ -49,7 +49,8 @@ func (c *recordConn) Read(p []byte) (int, error) {
 		c.buf, c.ahead = buf, buf[:n] // ignore err, because the next read returns it again
 	}
 	n := copy(p, c.ahead)
-	if c.ahead = c.ahead[n:]; len(c.ahead) == 0 {
+	c.ahead = c.ahead[n:]
+	if len(c.ahead) == 0 {
 		recordBuffers.Put(c.buf)
 		c.buf, c.ahead = nil, nil
 	}
@@ -103,7 +104,8 @@ func (c *recordConn) writeBatched(write func([]byte) (int, error), p []byte) (in
 	if flushErr := c.flush(); err == nil {
 		err = flushErr
 	}
-	if c.gathering--; c.gathering == 0 && c.out != nil {
+	c.gathering--
+	if c.gathering == 0 && c.out != nil {
 		recordBuffers.Put(c.out)
 		c.out = nil
 	}

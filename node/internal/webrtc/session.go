@@ -57,8 +57,11 @@ func (s *session) receivePacket(p []byte, from netip.AddrPort) {
 		if !isEncrypted(p) {
 			return
 		}
-	} else if s.early += len(p); s.early > earlyMax {
-		return
+	} else {
+		s.early += len(p)
+		if s.early > earlyMax {
+			return
+		}
 	}
 	s.heard.Store(time.Now().UnixNano())
 	if now := s.page.Load(); now.Port != int(from.Port()) || !now.IP.Equal(from.Addr().AsSlice()) {

@@ -263,7 +263,8 @@ func (s *stream) Read(p []byte) (int, error) {
 		s.mu.Lock()
 		if len(s.unread) > 0 {
 			n := copy(p, s.unread)
-			if s.unread = s.unread[n:]; len(s.unread) == 0 {
+			s.unread = s.unread[n:]
+			if len(s.unread) == 0 {
 				s.change.Ring()
 			}
 			s.mu.Unlock()

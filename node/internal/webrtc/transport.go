@@ -65,13 +65,16 @@ func New(key crypto.PrivKey, rm network.ResourceManager, sockets Sockets) (*Tran
 	t := &Transport{resources: rm, sockets: sockets}
 	rand.Read(t.secret[:])
 	var err error
-	if t.local, err = peer.IDFromPrivateKey(key); err != nil {
+	t.local, err = peer.IDFromPrivateKey(key)
+	if err != nil {
 		return nil, err
 	}
-	if t.noise, err = noise.New(noise.ID, key, nil); err != nil {
+	t.noise, err = noise.New(noise.ID, key, nil)
+	if err != nil {
 		return nil, err
 	}
-	if t.certificate, err = newCertificate(key); err != nil {
+	t.certificate, err = newCertificate(key)
+	if err != nil {
 		return nil, fmt.Errorf("create the certificate for web pages: %w", err)
 	}
 	t.certhash, err = certhashComponent(t.certificate.Certificate[0])

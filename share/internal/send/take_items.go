@@ -66,7 +66,8 @@ func (t *offerDownload) downloadItems(ctx context.Context, parallel int, which f
 					return err
 				}
 				t.setItemBytes(i, item.Size)
-				if t.missing++; t.failed == nil {
+				t.missing++
+				if t.failed == nil {
 					t.failed = err
 				}
 				return nil
@@ -112,7 +113,8 @@ func (t *offerDownload) reportProgress(i int, p report.Progress) {
 		p.Phase = report.PhaseFetching
 	}
 	p.Done, p.Total, p.ETA = t.arrived, t.total, 0
-	if p.Rate = t.lately.Rate(time.Now(), t.arrived); p.Rate > 0 {
+	p.Rate = t.lately.Rate(time.Now(), t.arrived)
+	if p.Rate > 0 {
 		p.ETA = time.Duration(float64(p.Total-p.Done) / float64(p.Rate) * float64(time.Second))
 	}
 	t.options.Progress(p)

@@ -54,7 +54,8 @@ func (k *followKind) checkShareForCircle(r catalog.Record, c content.ID, publish
 		return err
 	}
 	if f.Returned == "" { // otherwise the question stays open, because the circle outlasts the version that has shown it
-		if f.Returned, err = k.findReturnedFile(o, publisher); err != nil || f.Returned == "" {
+		f.Returned, err = k.findReturnedFile(o, publisher)
+		if err != nil || f.Returned == "" {
 			return err
 		}
 	}
@@ -75,7 +76,8 @@ type overlap struct {
 // openOverlap reads the listing of a share. The caller must close the field list.
 func (k *followKind) openOverlap(r catalog.Record) (o overlap, err error) {
 	o = overlap{share: r, entries: map[string]content.ID{}, followed: pathPrefix(r.Path, k.record.Dir), watched: pathPrefix(k.record.Dir, r.Path)}
-	if o.list, err = k.follower.Listings.Open(r.ID); err != nil {
+	o.list, err = k.follower.Listings.Open(r.ID)
+	if err != nil {
 		return o, err
 	}
 	for e, err := range o.list.Entries() {

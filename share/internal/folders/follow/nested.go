@@ -75,7 +75,8 @@ func dropRepetitions(p string) iter.Seq[string] {
 		parts := strings.Split(p, "/")
 		for period := 1; period <= min(periodMax, len(parts)/3); period++ {
 			for i, equal := period, 0; i < len(parts); i++ {
-				if equal++; parts[i] != parts[i-period] {
+				equal++
+				if parts[i] != parts[i-period] {
 					equal = 0
 				}
 				if equal == 2*period {
@@ -113,7 +114,8 @@ func FindCopy(share, publisher *listing.File, followed names.Path, byName bool) 
 			}
 			if id, ok := own[string(e.Path)[i+1:]]; ok && (byName || id == e.ID) {
 				dir := string(e.Path)[:i]
-				if found[dir]++; 2*found[dir] >= len(own) {
+				found[dir]++
+				if 2*found[dir] >= len(own) {
 					return names.Path(dir), nil
 				}
 			}

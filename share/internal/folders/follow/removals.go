@@ -85,7 +85,8 @@ func (u *Update) holdBackLosses(ctx context.Context) (asked, err error) {
 		}
 		guard.Ask(r.doubts, loss.Left, u.Now)
 	}
-	if stored.Open, err = u.storeHeldFiles(ctx, guard, r.returned, next); err != nil {
+	stored.Open, err = u.storeHeldFiles(ctx, guard, r.returned, next)
+	if err != nil {
 		return nil, err
 	}
 	for p, isUncounted := range r.emptied {

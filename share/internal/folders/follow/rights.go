@@ -170,7 +170,8 @@ func (u *Update) limitFile(local string, original fs.FileMode) error {
 	if mode == info.Mode() || !placing.IsSame(w.Identity, disk.IdentityOf(info)) {
 		return err
 	}
-	if info, err = disk.LstatIn(u.Root, local); err == nil && hasSizeAndTime(info, w) {
+	info, err = disk.LstatIn(u.Root, local)
+	if err == nil && hasSizeAndTime(info, w) {
 		w.Identity = disk.IdentityOf(info) // with the new ctime, so that the file need not be read again
 		u.batch.put = append(u.batch.put, *w)
 	}

@@ -144,7 +144,8 @@ type survey struct {
 }
 
 func (s *survey) run(ctx context.Context, dir string, isUnfinished func() bool) (err error) {
-	if s.root, err = os.OpenRoot(dir); err == nil {
+	s.root, err = os.OpenRoot(dir)
+	if err == nil {
 		defer s.root.Close()
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -296,7 +297,8 @@ func readFile(ctx context.Context, root *os.Root, local string, prepare func(*os
 	defer f.Close()
 	prepare(f)
 	start, written := time.Now(), disk.HasWriter(f)
-	if found.ID, _, err = disk.Hash(ctx, f, info.Size(), true, read); err != nil {
+	found.ID, _, err = disk.Hash(ctx, f, info.Size(), true, read)
+	if err != nil {
 		return found, err
 	}
 	after, err := disk.IdentifyOpen(f) // so that an edit during the reading shows

@@ -249,7 +249,8 @@ func (u *Update) listTargets(ctx context.Context) error {
 		}
 		u.Targets = append(u.Targets, t)
 	}
-	if u.has = len(u.isFile); u.Changed != nil {
+	u.has = len(u.isFile)
+	if u.Changed != nil {
 		u.had, u.has = int(u.Record.Files), int(u.Changed.Files)
 		for _, dir := range u.Changed.Dirs {
 			u.modes[string(dir)] = cmp.Or(u.modes[string(dir)], disk.UsualDirMode)

@@ -62,7 +62,8 @@ func (fo *Follower) confirmVersionWithPublisher(ctx context.Context, f *catalog.
 	if f.Group == "" {
 		_, err = fo.Resolver.Newest(ctx, f.Publisher, f.Name)
 	}
-	if f.Withdrawn = errors.Is(err, report.ErrNotFound); err == nil {
+	f.Withdrawn = errors.Is(err, report.ErrNotFound)
+	if err == nil {
 		f.Heard = time.Now()
 	}
 }
@@ -204,11 +205,13 @@ func (k *followKind) SaveDir(ctx context.Context, c resolve.Candidate, list *lis
 		k.slow.scope = k.Scope
 	}
 	defer k.follower.Access.RecordArrival(f.Dir, k.Scope)()
-	if k.share, _, err = k.follower.Catalog.ByPath(f.Dir); err != nil {
+	k.share, _, err = k.follower.Catalog.ByPath(f.Dir)
+	if err != nil {
 		return err
 	}
 	if k.share.Key != 0 && k.share.ID == f.Version {
-		if k.saved.Attrs, err = k.follower.Listings.Open(k.share.Attrs); err == nil {
+		k.saved.Attrs, err = k.follower.Listings.Open(k.share.Attrs)
+		if err == nil {
 			defer k.saved.Attrs.Close()
 		}
 	}
@@ -223,7 +226,8 @@ func (k *followKind) SaveDir(ctx context.Context, c resolve.Candidate, list *lis
 		narrowIfEmpty(k.root, attrs.DirMode(""))
 	}
 	k.content, k.now, k.system = c, Version{list, attrs}, k.follower.System.On(k.root)
-	if k.applied, err = k.follower.Listings.Open(cmp.Or(f.Attrs, f.LimitedTo)); err == nil { // they are kept only as long as a share has them
+	k.applied, err = k.follower.Listings.Open(cmp.Or(f.Attrs, f.LimitedTo))
+	if err == nil { // they are kept only as long as a share has them
 		defer k.applied.Close()
 	}
 	if k.onlyTakesRights && c.ID == f.Version {
@@ -289,10 +293,12 @@ func (k *followKind) updateAll(ctx context.Context) (u *Update, err error) {
 	if !k.WillReshare() || isUnserved(f, k.share) {
 		return u, k.runUpdate(ctx, u, k.now)
 	}
-	if u.Key, err = k.follower.Catalog.Begin(f.Dir); err != nil {
+	u.Key, err = k.follower.Catalog.Begin(f.Dir)
+	if err != nil {
 		return u, err
 	}
-	if err = k.runUpdate(ctx, u, k.now); u.Tree == nil {
+	err = k.runUpdate(ctx, u, k.now)
+	if u.Tree == nil {
 		return u, errors.Join(err, k.follower.Catalog.Remove(u.Key))
 	}
 	// Also share an incomplete version, so that the next update need not hash its files again.
@@ -307,19 +313,22 @@ func (k *followKind) updateChanged(ctx context.Context, m report.Manifest) (u *U
 	if !hasAttrs || !sameShare || !allowsIncrementalUpdate(k.record, k.root, k.system) {
 		return nil, errWhole
 	}
-	if k.saved.List, err = k.follower.Listings.Open(k.share.ID); err != nil {
+	k.saved.List, err = k.follower.Listings.Open(k.share.ID)
+	if err != nil {
 		return nil, errWhole
 	}
 	defer k.saved.List.Close()
 	var part Version
 	for _, file := range []**listing.File{&part.List, &part.Attrs} {
-		if *file, err = k.follower.Listings.Create(); err != nil {
+		*file, err = k.follower.Listings.Create()
+		if err != nil {
 			return nil, err
 		}
 		defer (*file).Discard()
 	}
 	u = k.newUpdate()
-	if u.Changed, err = extractChanges(k.record, k.saved, k.now, part); err != nil {
+	u.Changed, err = extractChanges(k.record, k.saved, k.now, part)
+	if err != nil {
 		return nil, errWhole // also if the listing is invalid, because an update of all files reports that
 	}
 	if err = k.runUpdate(ctx, u, part); u.Tree == nil || errors.Is(err, errWhole) {

@@ -59,7 +59,8 @@ func WriteMark(dir string) (mark string, remove func()) {
 	}
 	return mark, func() {
 		defer root.Close()
-		if disk.Remove(root, at); isNew { // after an error, ClearLeftovers removes the mark
+		disk.Remove(root, at)
+		if isNew { // after an error, ClearLeftovers removes the mark
 			disk.RemoveDir(root, disk.OldDir)
 		}
 	}

@@ -47,7 +47,8 @@ func (b *Batch) DownloadMissing(ctx context.Context, tree *saving.Tree) error {
 		}
 		return b.Flush(ctx)
 	})
-	if dir.Close(); err != nil || tree.Problems.Count+b.Problems.Count+tree.Missing.Load() > 0 {
+	dir.Close()
+	if err != nil || tree.Problems.Count+b.Problems.Count+tree.Missing.Load() > 0 {
 		return err // the next update resumes the missing files
 	}
 	return b.CleanStaging(b.Later)
@@ -315,7 +316,8 @@ func (s *staging) handOverWhole() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	whole := s.whole
-	if s.whole, s.bytes = nil, 0; len(whole) == 0 {
+	s.whole, s.bytes = nil, 0
+	if len(whole) == 0 {
 		return nil
 	}
 	if err := disk.Change(disk.StepWrite, s.root.Name(), ".", s.synced.Sync); err != nil {

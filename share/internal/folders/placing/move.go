@@ -159,7 +159,8 @@ func (b *Batch) CheckUnedited(ctx context.Context, s *Source) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if s.Edited = err != nil || id != s.ID; s.Edited {
+	s.Edited = err != nil || id != s.ID
+	if s.Edited {
 		return ErrBusy
 	}
 	s.Read = time.Now()
@@ -273,7 +274,8 @@ func (b *Batch) HasWriter(local string) bool {
 
 // MoveToOld moves a file to today's old versions, or to OwnDir if this program has not written the file.
 func (b *Batch) MoveToOld(local string, own bool) (at string, err error) {
-	if at, err = b.makeOldPlace(local, own); err != nil {
+	at, err = b.makeOldPlace(local, own)
+	if err != nil {
 		return "", err
 	}
 	if err := disk.Rename(b.Root, local, at); err != nil { // not a hard link, which would follow later edits of the file

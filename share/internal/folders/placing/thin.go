@@ -49,7 +49,8 @@ func (b *Batch) makeOldDirs(dir, local string) (at string, err error) {
 // lookAtOldPlace returns the entry at the place of local in dir, or nil. The place is not usable if a file is where one of its
 // parent directories would be.
 func (b *Batch) lookAtOldPlace(dir, local string) (info fs.FileInfo, usable bool, err error) {
-	if info, err = b.Root.Lstat(oldPath(dir, local)); !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
+	info, err = b.Root.Lstat(oldPath(dir, local))
+	if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
 		return info, err == nil, err
 	}
 	for parent := path.Dir(oldPath(dir, local)); parent != disk.OldDir; parent = path.Dir(parent) {
@@ -130,7 +131,8 @@ func (b *Batch) listVersionsOfToday(local string) (dirs []string, kept []*oldVer
 		if !usable || (info != nil && !osfile.IsRegular(info)) {
 			continue
 		}
-		if dirs = append(dirs, dir); info != nil {
+		dirs = append(dirs, dir)
+		if info != nil {
 			kept = append(kept, &oldVersion{dir: dir, local: local, info: info})
 		}
 	}

@@ -257,7 +257,8 @@ func (u *update) collectProblem(local string, err error) (fatal error) {
 	case errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, syscall.EROFS):
 		return err
 	default:
-		if u.Problems.Add(problems.Describe(local, err)); err == problems.ErrUnscanned {
+		u.Problems.Add(problems.Describe(local, err))
+		if err == problems.ErrUnscanned {
 			u.schedule.scanPath(local, true)
 		}
 	}
@@ -287,7 +288,8 @@ func (u *update) isDirIntact(dir names.Path) bool {
 	if u.state.Here.Get(dir).ID == index.Dir && u.isDirIntact(index.Parent(dir)) {
 		local := u.state.FindLocalPath(dir)
 		info, err := u.Root.Lstat(local)
-		if usable = err == nil && info.IsDir() && !u.unread.isMountPoint(local); !usable {
+		usable = err == nil && info.IsDir() && !u.unread.isMountPoint(local)
+		if !usable {
 			u.schedule.scanPath(local, false)
 		}
 	}

@@ -59,7 +59,8 @@ func (u *update) postponeSurplus(wanted []names.Path) (now, postponed []names.Pa
 			postponed = append(postponed, p)
 		}
 	}
-	if slices.Sort(now); len(postponed) > 0 {
+	slices.Sort(now)
+	if len(postponed) > 0 {
 		u.backlog.known = maps.Clone(u.state.Known)
 	}
 	return now, postponed

@@ -25,7 +25,8 @@ func (s *scan) countRewrite(at place, was disk.Identity) {
 	}
 	same, certain := s.isSameFile(was, at)
 	if before := c.Rewritten; was.Ctime == now.Ctime || !same || !certain {
-		if c.CountFile(was, now); c.Rewritten > before && !same {
+		c.CountFile(was, now)
+		if c.Rewritten > before && !same {
 			c.Replaced, c.First = c.Replaced+1, min(cmp.Or(c.First, now.Ctime), now.Ctime)
 		}
 	}

@@ -33,7 +33,8 @@ func (s *Syncer) loadFolder(id string) error {
 		s.setAsideCopyIfDamaged(f, path)
 	}
 	if err != nil && !errors.Is(err, state.ErrTooNew) { // a later release may not have updated the copy
-		if f, _ = s.readFolder(id, filepath.Join(s.Dir, id+copySuffix)); f != nil {
+		f, _ = s.readFolder(id, filepath.Join(s.Dir, id+copySuffix))
+		if f != nil {
 			err = nil
 			data, _ := os.ReadFile(path)          // it is kept as far as it can be read
 			writeUnsynced(path+asideSuffix, data) // after a rename, a crash would leave no record

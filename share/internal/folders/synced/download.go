@@ -278,7 +278,8 @@ func (u *update) placeStaged(ctx context.Context, r jobResult) (err error) {
 	}
 	defer u.Close()
 	defer func() {
-		if err = cmp.Or(u.recordRemovalsAndSave(context.WithoutCancel(ctx)), err); u.again {
+		err = cmp.Or(u.recordRemovalsAndSave(context.WithoutCancel(ctx)), err)
+		if u.again {
 			u.schedule.applyNow()
 		}
 		u.missing = max(0, u.missing-u.done)

@@ -63,7 +63,8 @@ func (s *scan) enterChanges(whole bool) error {
 			s.store.reclaimGivenUp(s.state.GivenUp())
 		}
 		s.enterFolderMode()
-		if entered = s.state.Known[s.state.Run] != before; entered {
+		entered = s.state.Known[s.state.Run] != before
+		if entered {
 			s.state.RestoreParents()
 		}
 		if s.joining {

@@ -54,7 +54,8 @@ func (s *scan) examineGitFiles() {
 			return false
 		}
 		staged, err := gitfile.DigestIndexFile(s.root, e.local, e.now.Identity)
-		switch e.now.Git.Staged = staged; {
+		e.now.Git.Staged = staged
+		switch {
 		case err == gitfile.ErrNoIndex:
 		case err != nil:
 			s.reportProblem(e.local, err)

@@ -32,7 +32,8 @@ type Handle struct {
 func (s *Syncer) Locate(path string) (_ Handle, err error) {
 	f := s.findFolder(func(f *folder) bool { return disk.IsWithin(path, f.dir) })
 	if f == nil {
-		if f, err = s.findByDir(path); err != nil {
+		f, err = s.findByDir(path)
+		if err != nil {
 			return Handle{}, err
 		}
 	}
@@ -118,7 +119,8 @@ func (h Handle) CatchUp(ctx context.Context) error {
 			pending = e.u.guard.delayed || !e.u.unread.readings.IsEmpty() || f.exchange.expectsNewsSoon()
 			return nil
 		}})
-		if limit = cmp.Or(limit, time.Now().Add(h.Syncer.DeleteAfter+catchUpMax)); err != nil || !pending || time.Now().After(limit) {
+		limit = cmp.Or(limit, time.Now().Add(h.Syncer.DeleteAfter+catchUpMax))
+		if err != nil || !pending || time.Now().After(limit) {
 			return err
 		}
 		if err := chans.Await(ctx, time.After(progressEvery/5)); err != nil {

@@ -105,7 +105,8 @@ func (s *scan) dropNewlyExcluded() {
 	rules := s.disk.newRules(s.root, func(report.Problem) {})
 	s.found = slices.DeleteFunc(s.found, func(e *foundFile) bool {
 		excluded, err := rules.Excludes(e.local, e.info.IsDir())
-		if excluded = excluded || (err != nil && !excludes.IsIgnoreFile(e.local)); excluded {
+		excluded = excluded || (err != nil && !excludes.IsIgnoreFile(e.local))
+		if excluded {
 			s.schedule.scanPath(e.local, s.scope[e.local])
 		}
 		return excluded

@@ -134,14 +134,16 @@ func (l *jobList) noteEnd(r jobResult, wanted *index.Index) {
 		err = nil
 	}
 	for t, p := range j.paths {
-		if l.release(j, t); j.cancelled {
+		l.release(j, t)
+		if j.cancelled {
 			l.resumes[p] = t.Entry.ID
 			if wanted.Get(p).ID.IsZero() {
 				l.begun[t.Entry.ID] = t
 			}
 		} else if !j.retry {
 			l.failed[p] = t.Entry.ID
-			if l.scheduleRetry(); err != nil {
+			l.scheduleRetry()
+			if err != nil {
 				l.problems[names.Escape(t.Local)] = problems.Describe(t.Local, err)
 			}
 		}

@@ -196,7 +196,8 @@ func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, e
 		dir, known, err = f.dir, f.exchange.getMembers(), f.changePatterns(exclude)
 	case dir == "":
 		name, _ := disk.SystemOf("windows").Name(o.Sync.Name)
-		if dir = filepath.Join(parent, download.VisibleName(name)); !disk.IsGone(dir) {
+		dir = filepath.Join(parent, download.VisibleName(name))
+		if !disk.IsGone(dir) {
 			dir = download.FindFreeName(dir) // the user has not asked to send the files that are there
 		}
 		fallthrough
@@ -217,7 +218,8 @@ func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, e
 		}()
 	}
 	for range retry.Attempts(ctx, retry.Plan{Min: time.Second, Tries: joinTries}) {
-		if known, err = s.askToJoin(ctx, o, dir, known); err == nil || errors.Is(err, report.ErrRefused) {
+		known, err = s.askToJoin(ctx, o, dir, known)
+		if err == nil || errors.Is(err, report.ErrRefused) {
 			break
 		}
 	}
@@ -225,7 +227,8 @@ func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, e
 		return "", err
 	}
 	if moves {
-		if f, err = s.moveFolder(f, dir); err != nil {
+		f, err = s.moveFolder(f, dir)
+		if err != nil {
 			return "", err
 		}
 	}

@@ -108,7 +108,8 @@ func (l *loop) keepUpdated(ctx context.Context) {
 			l.board.forgetUserAnswer()
 		}
 		l.reportUpdateResult(err)
-		if l.endTask(err); l.task != nil {
+		l.endTask(err)
+		if l.task != nil {
 			continue
 		}
 		if len(l.updater.downloads.jobs) > 0 && time.Since(l.scanner.takenAt) > watch.Quiet && l.board.hasUnscannedChanges() {

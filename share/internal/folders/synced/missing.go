@@ -67,7 +67,8 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 				v := u.store.newVersionFromLocalFile(p)
 				v.GivenUp, v.Time, v.Cause = true, u.newDeletionVersion(id).Time, u.state.Get(p).Cause
 				v.Withheld = slices.Contains(withheld, id)
-				if u.state.Enter(p, v); isFailedUndo(v) {
+				u.state.Enter(p, v)
+				if isFailedUndo(v) {
 					keepFiles()
 				}
 			}
@@ -153,7 +154,8 @@ func (st *store) reclaimGivenUp(versions iter.Seq2[names.Path, index.Version]) {
 			at = displaced()[id]
 		}
 		if !index.IsFile(id) || st.state.Here.Get(at).ID != id {
-			if st.keepPredecessor(p); isFailedUndo(st.state.Get(p)) {
+			st.keepPredecessor(p)
+			if isFailedUndo(st.state.Get(p)) {
 				keepFiles()
 			}
 			continue

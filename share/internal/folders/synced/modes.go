@@ -132,7 +132,8 @@ func (u *update) changeMode(p names.Path, local string) error {
 		own = modes.OfVersion(v)&0o700 | modes.SetExecutable(info.Mode(), v.IsExecutable())&0o077
 	}
 	if u.disk.system.HasModes() {
-		if set, err = u.disk.modes.LimitMode(u.Root, local, info, own, v.Mode); err != nil {
+		set, err = u.disk.modes.LimitMode(u.Root, local, info, own, v.Mode)
+		if err != nil {
 			return err
 		}
 	}
@@ -161,7 +162,8 @@ func (d modeDisk) followChmod(info fs.FileInfo, was state.LocalFile, wanted inde
 		if taken|given != 0 && d.probe.Probe(d.root).Fixed { // the disk was mounted with other options
 			taken, given = 0, 0
 		}
-		if agreed = was.Mode&^taken | given; wanted.ID.IsZero() {
+		agreed = was.Mode&^taken | given
+		if wanted.ID.IsZero() {
 			return agreed, agreed
 		}
 		if wanted.ID != was.ID { // the user has not seen that content
@@ -209,7 +211,8 @@ func (d modeDisk) recordModes(info fs.FileInfo, was state.LocalFile, wanted inde
 	}
 	replacesUnknownMode := was.DiskMode == 0 && now.ID != was.ID && now.ID != wanted.ID
 	if (was.ID.IsZero() || replacesUnknownMode) && d.hasModes {
-		if agreed = agreed&^0o200 | now.DiskMode&0o200; !equal {
+		agreed = agreed&^0o200 | now.DiskMode&0o200
+		if !equal {
 			entered = entered&^0o200 | now.DiskMode&0o200
 		}
 	}

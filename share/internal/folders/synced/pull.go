@@ -241,7 +241,8 @@ func (x *exchange) dropNews(merged chan struct{}) {
 
 // dialAndGreetDevice opens a stream to a member, and greets it. The caller must call closeConn.
 func (x *exchange) dialAndGreetDevice(ctx context.Context, p peer.AddrInfo) (c *messages.Conn, closeConn func(), err error) {
-	if c, closeConn, err = x.syncer.dialDevice(ctx, p, x.id); err != nil {
+	c, closeConn, err = x.syncer.dialDevice(ctx, p, x.id)
+	if err != nil {
 		return nil, nil, err
 	}
 	answer, err := x.askDevice(c, messages.Summary{Op: messages.OpHello, Addrs: x.listAddrsToSend(p.ID), Can: members.Abilities}, index.News{}, 0)

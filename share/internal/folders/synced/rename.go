@@ -199,7 +199,8 @@ func (u *update) moveRecords(m move, entries []names.Path) {
 	for _, p := range entries {
 		next, _ := m.findNewPath(p)
 		was := u.state.Here.Get(p)
-		if u.store.setLocalFile(p, state.LocalFile{}); messages.IsValidPath(next) {
+		u.store.setLocalFile(p, state.LocalFile{})
+		if messages.IsValidPath(next) {
 			u.store.setLocalFile(next, was)
 			u.guard.followRename(p, next)
 		}

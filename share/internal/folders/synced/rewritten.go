@@ -79,7 +79,8 @@ func (u *update) readRules(local string) map[string]bool {
 	text, _ := disk.ReadIgnoreText(u.makeAbsolute(local)) // a file that can't be read lets nothing be sent
 	rules := map[string]bool{}
 	for _, line := range disk.SplitIgnoreText(text) {
-		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+		line = strings.TrimSpace(line)
+		if line != "" && line[0] != '#' {
 			rules[line] = true
 		}
 	}

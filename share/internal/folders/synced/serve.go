@@ -33,7 +33,8 @@ func (s *Syncer) serveStream(ctx context.Context, stream network.Stream) error {
 		c.Familiar = f != nil && f.exchange.getMembers().HasEverAdded(c.Conn().RemotePeer())
 		hello, err = c.ReadMessage(0)
 	}
-	if asked(); err == nil && f == nil {
+	asked()
+	if err == nil && f == nil {
 		err = messages.ErrUnknown
 	} else if err == nil {
 		err = f.exchange.serveDevice(ctx, c, hello)

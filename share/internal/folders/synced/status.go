@@ -110,7 +110,8 @@ func (up *updater) explainMissing(missing int64) error {
 	case len(offline) == 0:
 		text += ": no device can send " + file + " now"
 	default:
-		if text = fmt.Sprintf("%s must come from %s, such as %s", count, devices, file); missing == 1 {
+		text = fmt.Sprintf("%s must come from %s, such as %s", count, devices, file)
+		if missing == 1 {
 			text = fmt.Sprintf("%s must come from %s: %s", count, devices, file)
 		}
 		return report.WithKey(problems.WaitReason{Text: text}, report.KeySyncWaitsFor, report.Values{"n": missing, "devices": devices, "file": file})

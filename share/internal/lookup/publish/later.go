@@ -48,7 +48,8 @@ func (q *shareQueue) takeBatch(n int) []catalog.Key {
 	defer q.mu.Unlock()
 	n = min(len(q.keys), n)
 	next := q.keys[:n:n]
-	if q.keys = q.keys[n:]; len(q.keys) > 0 {
+	q.keys = q.keys[n:]
+	if len(q.keys) > 0 {
 		chans.TrySend(q.news, struct{}{})
 	}
 	return next

@@ -90,7 +90,8 @@ type repeatSchedule struct {
 // startRoundIfDue reports whether the next round is due, and if so, records now as its start. clockChanged is true if the wall
 // clock was changed, or the machine has slept, since the last call.
 func (r *repeatSchedule) startRoundIfDue(now time.Time) (due, clockChanged bool) {
-	if due, clockChanged = r.checkDueAfter(now.Sub(r.last), now.Round(0).Sub(r.last.Round(0))); due {
+	due, clockChanged = r.checkDueAfter(now.Sub(r.last), now.Round(0).Sub(r.last.Round(0)))
+	if due {
 		*r = repeatSchedule{last: now}
 	}
 	return due, clockChanged

@@ -55,7 +55,8 @@ func (pb *Publisher) decideWithdrawal(changed catalog.Record, live iter.Seq2[cat
 	}
 	p := pendingWithdrawal{LANOnly: changed.Scope.LANOnly && (!known || old.LANOnly)}
 	m := report.Manifest{Name: changed.Name, Publisher: changed.Envelope.Sender, Seq: max(changed.Seq, old.Seq), Expires: changed.Expires}
-	if p.Envelope, err = manifest.Withdraw(m, pb.Node.Key(), time.Now()); err != nil {
+	p.Envelope, err = manifest.Withdraw(m, pb.Node.Key(), time.Now())
+	if err != nil {
 		return nil, err
 	}
 	chans.TrySend(pb.withdrawn, struct{}{})
@@ -73,7 +74,8 @@ func (pb *Publisher) hasRecordWithMinSeq(live iter.Seq2[catalog.Record, error], 
 		if r.Seq >= seq && (lanOnly || !r.Scope.LANOnly) && pb.nameRecordForShare(r) != nil {
 			return true, nil
 		}
-		if n++; n == catalog.LookupMax {
+		n++
+		if n == catalog.LookupMax {
 			break
 		}
 	}

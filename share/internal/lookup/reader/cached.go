@@ -184,7 +184,8 @@ func (e *cacheEntry) readDescription() (a aboutCached, o *content.Outboard, err 
 	if content.GroupCount(a.Size) == 1 {
 		return a, nil, nil
 	}
-	if o, err = content.ParseOutboard(a.Size, rest); err == nil {
+	o, err = content.ParseOutboard(a.Size, rest)
+	if err == nil {
 		err = o.Verify(e.id)
 	}
 	return a, o, err

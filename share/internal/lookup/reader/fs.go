@@ -47,7 +47,8 @@ func (op *Opener) FS(ctx context.Context, w names.What, o Options) (*FS, error) 
 	f := &FS{opener: op, ctx: ctx, of: m, options: o}
 	if m.Kind != names.KindDir {
 		if m.Size < 0 {
-			if m.Size, err = op.contentSize(ctx, m, o); err != nil {
+			m.Size, err = op.contentSize(ctx, m, o)
+			if err != nil {
 				return nil, err
 			}
 		}

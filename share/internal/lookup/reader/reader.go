@@ -189,7 +189,8 @@ func (r *Reader) fetchGroup(index int64, sequential bool) error {
 	}
 	e := r.entry
 	e.mu.Lock()
-	if r.inOrder++; !sequential {
+	r.inOrder++
+	if !sequential {
 		r.inOrder = 0
 	}
 	e.readers[r] = index

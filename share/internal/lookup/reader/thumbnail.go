@@ -95,7 +95,8 @@ func (op *Opener) searchHolders(ctx context.Context, id content.ID, first []peer
 			if s.Via() == report.ViaLocal || slices.Contains(found, s.Peer()) {
 				continue
 			}
-			if found = slices.Insert(found, 0, s.Peer()); !yield(s.Peer()) || len(found) == holdersAskedMax {
+			found = slices.Insert(found, 0, s.Peer())
+			if !yield(s.Peer()) || len(found) == holdersAskedMax {
 				return found
 			}
 		}

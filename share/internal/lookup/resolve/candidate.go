@@ -309,7 +309,8 @@ func (q *Request) Probe(ctx context.Context, found []Candidate) ([]Candidate, er
 		group.Go(func() error {
 			// Keep candidates that were not tried in time. Otherwise a flood of false claims could displace
 			// the right candidate.
-			if untried[i] = ctx.Err() != nil; !untried[i] {
+			untried[i] = ctx.Err() != nil
+			if !untried[i] {
 				errs[i] = q.resolver.Engine.Probe(ctx, found[i].ID, found[i].Holders, q.trail)
 			}
 			q.meter.Asked()
@@ -328,7 +329,8 @@ func (q *Request) Probe(ctx context.Context, found []Candidate) ([]Candidate, er
 			alive = append(alive, c)
 			continue
 		}
-		if dead++; dead <= probeNotesMax {
+		dead++
+		if dead <= probeNotesMax {
 			q.meter.Note("%s also claims this name for %s, which can't be downloaded: %s", describeFirstPublisher(c), c.ID.Short(), report.DescribeCause(errs[i]))
 		}
 	}

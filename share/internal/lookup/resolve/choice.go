@@ -32,7 +32,8 @@ func (s *tierSearch) resolveByChosenPublisher(f *Outcome, choice report.Choice) 
 	}
 	noted := len(f.notes)
 	if len(now) == 0 {
-		if now, err = s.lastDownloadedOrChosen(f, choice, q); err != nil {
+		now, err = s.lastDownloadedOrChosen(f, choice, q)
+		if err != nil {
 			return false, err
 		}
 	}

@@ -200,7 +200,8 @@ func (q *Request) AskKind(ctx context.Context, c *Candidate) error {
 			if !answered {
 				again = append(again, silent...)
 			}
-			if rounds++; c.Kind != "" || ctx.Err() != nil || (answered && (len(again) == 0 || rounds == kindRounds)) {
+			rounds++
+			if c.Kind != "" || ctx.Err() != nil || (answered && (len(again) == 0 || rounds == kindRounds)) {
 				return ctx.Err()
 			}
 			if len(again) == 0 || rounds == kindRounds {
@@ -237,7 +238,8 @@ func (q *Request) fillCandidateFromSource(ctx context.Context, c *Candidate, s f
 			q.addMirrorsIfTrusted(m)
 			if !hasManifest || m.Name.Lookup() == q.what.Name.Lookup() {
 				q.fillMissingMetadata(c, m.Name, m.Kind, &e)
-				if hasManifest = true; m.Kind == names.KindFile {
+				hasManifest = true
+				if m.Kind == names.KindFile {
 					c.Hint = m.Size
 				}
 			}

@@ -84,8 +84,10 @@ func (s *search) askPublisher(ctx context.Context, p peer.ID) (q inquiry) {
 			at.Addrs = append(at.Addrs, given.Addrs...)
 		}
 	}
-	if q.err = s.askPeer(ctx, at, false, nil); q.err != nil {
-		if at.Addrs = s.greetAndFindNeighbor(ctx, p); at.Addrs != nil {
+	q.err = s.askPeer(ctx, at, false, nil)
+	if q.err != nil {
+		at.Addrs = s.greetAndFindNeighbor(ctx, p)
+		if at.Addrs != nil {
 			q.err = s.askPeer(ctx, at, false, nil)
 		}
 	}

@@ -84,7 +84,8 @@ func (r *Resolver) Search(ctx context.Context, w names.What, o FindOptions, m *r
 	if err != nil {
 		return &Outcome{}, err
 	}
-	if w, err = trust.Meant(w); err != nil {
+	w, err = trust.Meant(w)
+	if err != nil {
 		return &Outcome{}, err
 	}
 	if o.From != "" && (w.Group != "" || (w.Publisher != "" && w.Publisher != o.From)) {
@@ -216,7 +217,8 @@ func (s *tierSearch) resolvePublisherName(ctx context.Context, f *Outcome) error
 	if s.search.firstUnwithdrawnSeq(p) > 0 {
 		return report.Errorf("%s: %w: %s: %w", s.resolver.quoteRequest(s.what), ErrWithdrawn, s.trust.Mention(p), report.ErrNotFound)
 	}
-	if q = s.search.publisherInquiryResult(p); q.answered {
+	q = s.search.publisherInquiryResult(p)
+	if q.answered {
 		return nil // the publisher is online and does not share anything under this name
 	}
 	f.lacksPublisher = true

@@ -92,7 +92,8 @@ func (b *budget) isSpent() bool {
 func (b *budget) recordDialResult(reached bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.dialling--; !reached && b.refunds < refundsMax {
+	b.dialling--
+	if !reached && b.refunds < refundsMax {
 		b.refunds++
 		b.sent--
 	}

@@ -193,7 +193,8 @@ func (s *search) findAndAskProviders(ctx context.Context, key searchKey, all *pr
 		s.trail.Note("DHT", func(e *report.Tried) { e.Count++ })
 		s.trail.Found(p, report.FoundDHT)
 		s.mu.Lock()
-		if named++; named > providersMax {
+		named++
+		if named > providersMax {
 			s.left++
 			s.mu.Unlock()
 			return

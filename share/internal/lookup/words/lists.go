@@ -80,7 +80,8 @@ func (in *Interpreter) fetchLists(ctx context.Context, peers []peer.AddrInfo) []
 	for i, p := range peers {
 		g.Go(func() (err error) {
 			if p.ID == "" {
-				if p, err = in.Node.Learn(ctx, p); err != nil {
+				p, err = in.Node.Learn(ctx, p)
+				if err != nil {
 					return err
 				}
 			}

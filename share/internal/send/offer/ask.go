@@ -104,7 +104,8 @@ func (d *Desk) sendRequest(ctx context.Context, p peer.ID, m message) (*requestS
 // just have entered the network.
 func (d *Desk) askPeerWithRetries(ctx context.Context, p peer.ID, m message) (answer message, err error) {
 	for range retry.Attempts(ctx, retry.Plan{Min: askPause, Tries: openTries}) {
-		if answer, err = d.askPeer(ctx, p, m); err == nil || errors.Is(err, errRefused) || errors.Is(err, report.ErrBlocked) {
+		answer, err = d.askPeer(ctx, p, m)
+		if err == nil || errors.Is(err, errRefused) || errors.Is(err, report.ErrBlocked) {
 			break
 		}
 	}

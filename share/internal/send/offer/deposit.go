@@ -47,7 +47,8 @@ const twoNotesMax = 44 << 10
 // newHead describes the sealed offer o to a peer that has the code with the given number.
 func (f *sealedFiles) newHead(o report.Offer, alias, number string) *head {
 	h := newHead(report.Offer{ID: o.ID, Items: f.Items, Count: len(f.Items), Size: SumSizes(f.Items), Expires: o.Expires}, alias)
-	if h.Sealed = f.Note; f.Longer != nil && f.Longer.Number == number {
+	h.Sealed = f.Note
+	if f.Longer != nil && f.Longer.Number == number {
 		h.Sealed = f.Longer.Note
 	}
 	return h
@@ -212,7 +213,8 @@ func (h *Handover) SealNote(note seal.Note) error {
 	text, err := note.Seal(keys.Note)
 	longerText, longerErr := note.Seal(longerKeys.Note)
 	h.Offer.Code, h.Note, h.Verifier = code.String(), text, keys.Verifier
-	if h.Longer = (&longerCode{longer.Number, longerKeys.Verifier, longerText}); len(text) > twoNotesMax {
+	h.Longer = (&longerCode{longer.Number, longerKeys.Verifier, longerText})
+	if len(text) > twoNotesMax {
 		h.Longer = &longerCode{}
 	}
 	return cmp.Or(err, longerErr)

@@ -184,7 +184,8 @@ func (d *Desk) watchNeighbors(ctx context.Context) {
 			now[n.ID] = true
 			news = news || !known[n.ID]
 		}
-		if known = now; news {
+		known = now
+		if news {
 			d.wakeWaiters(&d.near)
 		}
 	}

@@ -69,7 +69,8 @@ func (s directOffer) recordAnswer(answer message, err error) {
 }
 
 func (s directOffer) applyReceiverState(t *report.OfferTaker, state report.OfferState) report.OfferState {
-	if setTakerState(t, state); !state.Open() {
+	setTakerState(t, state)
+	if !state.Open() {
 		return state
 	}
 	s.State = state

@@ -327,7 +327,8 @@ type admissionWriter struct {
 }
 
 func (a *admissionWriter) Write(p []byte) (int, error) {
-	if a.writes++; a.writes == 2 {
+	a.writes++
+	if a.writes == 2 {
 		if err := a.admit(); err != nil {
 			return 0, err
 		}
@@ -386,7 +387,8 @@ func (f *codeSearch) verifyAndDecryptOffer(p peer.ID, h *head) (report.Offer, er
 		return report.Offer{}, errors.New("it says nothing of what it offers")
 	}
 	o, err := h.parseOffer()
-	switch o.From = p; {
+	o.From = p
+	switch {
 	case err != nil:
 	case o.Sealed != (f.note != nil):
 		err = errors.New("its offer does not belong to the code")

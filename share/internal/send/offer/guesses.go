@@ -56,7 +56,8 @@ func (s *sentOffer) computeIPFSRendezvous() (all []names.Rendezvous) {
 	if !now.State.Open() {
 		return nil
 	}
-	if all = now.rendezvous; all == nil {
+	all = now.rendezvous
+	if all == nil {
 		for _, code := range now.listCodes() {
 			all = append(all, code.Rendezvous())
 		}

@@ -58,10 +58,13 @@ func (d *Desk) receiveOffer(p peer.ID, h *head) message {
 	refusal := ""
 	if r, ok := d.findOpenFileRequest(p); ok {
 		refusal = r.acceptOffer(&o) // the sender is told later when a text has arrived, too
-	} else if refusal = d.inboxRefusalReason(p, friend || always); always || (friend && d.AcceptsFriends()) {
-		o.State = report.OfferAccepted
-		if o.Count == 0 { // the text has arrived with the offer
-			o.State = report.OfferDelivered
+	} else {
+		refusal = d.inboxRefusalReason(p, friend || always)
+		if always || (friend && d.AcceptsFriends()) {
+			o.State = report.OfferAccepted
+			if o.Count == 0 { // the text has arrived with the offer
+				o.State = report.OfferDelivered
+			}
 		}
 	}
 	if refusal != "" {
@@ -254,7 +257,8 @@ func (d *Desk) RecordResult(o report.Offer, state report.OfferState, problem str
 	var end report.OfferState
 	d.mu.Lock()
 	defer func() {
-		if d.mu.Unlock(); end != "" {
+		d.mu.Unlock()
+		if end != "" {
 			r.finishOffer(end)
 		}
 	}()
@@ -275,7 +279,8 @@ func (d *Desk) RecordResult(o report.Offer, state report.OfferState, problem str
 	}
 	t.State, t.Problem = state, problem
 	t.Tally = tally
-	if r = d.store.findSentOffer(t.Request); r != nil && state == report.OfferDelivered {
+	r = d.store.findSentOffer(t.Request)
+	if r != nil && state == report.OfferDelivered {
 		end = r.recordOfferArrival(t.From)
 	}
 	return d.saveOffers()

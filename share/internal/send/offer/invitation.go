@@ -20,7 +20,8 @@ const invitationText = "This code is for syncing a folder, not for receiving fil
 func (d *Desk) Redeem(id, folder string, p peer.ID) (admitted bool) {
 	if s := d.findSentOffer(id); s != nil {
 		s.changeAndMaybeFinish(func() report.OfferState {
-			if admitted = s.isInvitationToFolder(folder) && s.keepOrRegainSlot(p) && s.hasAdmitted(p); !admitted {
+			admitted = s.isInvitationToFolder(folder) && s.keepOrRegainSlot(p) && s.hasAdmitted(p)
+			if !admitted {
 				return ""
 			}
 			setTakerState(s.findReceiver(p), report.OfferDelivered)

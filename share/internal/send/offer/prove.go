@@ -72,10 +72,12 @@ func Prove(s io.ReadWriter, c names.Code, self, remote peer.ID, random io.Reader
 		if len(told.Nonce) != nonceLen {
 			return nil, fmt.Errorf("%w: no nonce", errMalformed)
 		}
-		if x, err = cpace.Initiate(makeCPaceInputs(c, self, remote, nonce, told.Nonce), random); err != nil {
+		x, err = cpace.Initiate(makeCPaceInputs(c, self, remote, nonce, told.Nonce), random)
+		if err != nil {
 			return nil, err
 		}
-		if told, err = t.askSender(line{Share: x.Share()}); err != nil {
+		told, err = t.askSender(line{Share: x.Share()})
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -83,7 +85,8 @@ func Prove(s io.ReadWriter, c names.Code, self, remote peer.ID, random io.Reader
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errMalformed, err)
 	}
-	if told, err = t.askSender(line{Confirm: keys.Confirmation()}); err != nil {
+	told, err = t.askSender(line{Confirm: keys.Confirmation()})
+	if err != nil {
 		return nil, err
 	}
 	if !keys.Confirms(told.Confirm) {
@@ -137,7 +140,8 @@ func AuthenticateReceiver(s io.ReadWriter, open func(number string) (CodeCheck, 
 		if _, err := io.ReadFull(random, nonce); err != nil {
 			return nil, err
 		}
-		if told, err = t.exchangeLines(line{Nonce: nonce}); err != nil {
+		told, err = t.exchangeLines(line{Nonce: nonce})
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -150,7 +154,8 @@ func AuthenticateReceiver(s io.ReadWriter, open func(number string) (CodeCheck, 
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errMalformed, err)
 	}
-	if told, err = t.exchangeLines(line{Share: x.Share()}); err != nil {
+	told, err = t.exchangeLines(line{Share: x.Share()})
+	if err != nil {
 		return nil, err
 	}
 	if len(told.Confirm) != cpace.ConfirmationLen {

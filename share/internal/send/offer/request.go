@@ -155,7 +155,8 @@ func (d *Desk) Admit(o report.Offer, items []report.OfferItem) (end func(arrived
 	}
 	size := int64(0)
 	for _, item := range items {
-		if size += item.Size; size < 0 || size > room {
+		size += item.Size
+		if size < 0 || size > room {
 			return nil, fmt.Errorf("its files have more than the %d bytes that are accepted: %w", room, report.ErrRefused)
 		}
 	}

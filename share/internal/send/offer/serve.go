@@ -118,20 +118,25 @@ func (s *sentOffer) serveItems(ctx context.Context, stream network.Stream, p pee
 		leave = s.addStateWatcher(p)
 	}
 	d.mu.Unlock()
-	if q.State = report.OfferAccepted; q.Browsing {
+	q.State = report.OfferAccepted
+	if q.Browsing {
 		q.State = report.OfferWaiting
 	}
 	s.recordReport(p, q)
 	var items []report.OfferItem
 	if leave != nil { // many receivers may wait, so don't check the files again for each of them
 		items, err = s.awaitFilesHashed(ctx, stream, q.Progress)
-		if leave(); items == nil {
+		leave()
+		if items == nil {
 			s.recordDownloadStopped(p, report.Tally{})
 			return err
 		}
-	} else if items, err = s.listItems(ctx); err != nil {
-		d.cfg.Log.Warn("the offered files can't be sent", "err", err)
-		return wire.WriteLine(stream, message{Error: errorFilesGone})
+	} else {
+		items, err = s.listItems(ctx)
+		if err != nil {
+			d.cfg.Log.Warn("the offered files can't be sent", "err", err)
+			return wire.WriteLine(stream, message{Error: errorFilesGone})
+		}
 	}
 	s.recordList(p, items)
 	return sendItems(stream, items)

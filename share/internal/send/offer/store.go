@@ -152,7 +152,8 @@ func dropOldestEnded[T any](list []T, isEnded func(T) bool) []T {
 		if !isEnded(o) {
 			continue
 		}
-		if ended++; ended > endedMax {
+		ended++
+		if ended > endedMax {
 			list = slices.Delete(list, i, i+1)
 		}
 	}

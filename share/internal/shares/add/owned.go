@@ -150,7 +150,8 @@ func (ad *Adder) publishCopy(from catalog.Record, s report.Share, lists []catalo
 		r.How = new(*how)
 		r.How.LeftOut = catalog.LeftOut{First: s.Problems, Count: s.ProblemCount}
 	}
-	if r.Key, err = ad.Catalog.Begin(s.Path); err != nil {
+	r.Key, err = ad.Catalog.Begin(s.Path)
+	if err != nil {
 		return err
 	}
 	a := &addJob{adder: ad, key: r.Key, batch: lists}

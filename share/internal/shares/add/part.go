@@ -128,7 +128,8 @@ func (ad *Adder) makePart(ctx context.Context, s report.Share, chosen selection,
 	}
 	var files [4]*listing.File
 	for i := range files {
-		if files[i], err = ad.Listings.Create(); err != nil {
+		files[i], err = ad.Listings.Create()
+		if err != nil {
 			return err
 		}
 		defer files[i].Discard()
@@ -153,7 +154,8 @@ func (ad *Adder) makePart(ctx context.Context, s report.Share, chosen selection,
 	s.ID, s.Attrs = kept.Record.ID, content.ID{}
 	s.Size, s.Files = s.Size-cut.size, s.Files-cut.files
 	if attrs.Size() > 0 {
-		if kept, err = attrs.Keep(ctx); err != nil {
+		kept, err = attrs.Keep(ctx)
+		if err != nil {
 			return err
 		}
 		lists, s.Attrs = append(lists, kept), kept.Record.ID

@@ -77,7 +77,8 @@ func (p *previousListing) entriesForUnreadablePath(l disk.UnreadableEntry) (entr
 func (a *addJob) keepPreviousEntries(ctx context.Context, ordered chan<- treeJob, l disk.UnreadableEntry) (anyKept bool, _ error) {
 	if a.previousListing == nil {
 		var err error
-		if a.previousListing, err = a.openPreviousListing(); err != nil {
+		a.previousListing, err = a.openPreviousListing()
+		if err != nil {
 			return false, err
 		}
 	}
@@ -88,7 +89,8 @@ func (a *addJob) keepPreviousEntries(ctx context.Context, ordered chan<- treeJob
 	for _, e := range entries {
 		r := treeResult{kept: &e, attrs: a.previousListing.attrs.Of(e.Path)}
 		if e.Kind == names.KindFile {
-			if r.file, err = a.previousFileRecord(e.Path); err != nil {
+			r.file, err = a.previousFileRecord(e.Path)
+			if err != nil {
 				return false, err
 			}
 		}

@@ -130,7 +130,8 @@ func (a *addJob) loadRestrictions() (err error) {
 	if err != nil {
 		return err
 	}
-	if a.mayMeetRenamed, err = a.adder.Catalog.HasLeftOut(); err != nil {
+	a.mayMeetRenamed, err = a.adder.Catalog.HasLeftOut()
+	if err != nil {
 		return err
 	}
 	return a.loadInnerExcludes()

@@ -103,7 +103,8 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 	defer root.Close()
 	var files [4]*listing.File // the lines of the visited files in the listing and the attributes, and then the new versions of both
 	for i := range files {
-		if files[i], err = listings.Create(); err != nil {
+		files[i], err = listings.Create()
+		if err != nil {
 			return s, err
 		}
 		defer files[i].Discard()
@@ -131,7 +132,8 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 	s.Size, s.Files = old.Size+s.Size, old.Files+s.Files
 	attrs := listing.NewFile(nil, 0)
 	if !old.Attrs.IsZero() {
-		if attrs, err = listings.Open(old.Attrs); err != nil {
+		attrs, err = listings.Open(old.Attrs)
+		if err != nil {
 			return s, err
 		}
 		defer attrs.Close()
@@ -139,7 +141,8 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 	if err := files[3].PatchAttrs(attrs, files[1], a.limits.lines); err != nil {
 		return s, err
 	}
-	if s.ID, err = a.storeListing(ctx, files[2]); err == nil && files[3].Size() > 0 {
+	s.ID, err = a.storeListing(ctx, files[2])
+	if err == nil && files[3].Size() > 0 {
 		s.Attrs, err = a.storeListing(ctx, files[3])
 	}
 	if err != nil {

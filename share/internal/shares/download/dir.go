@@ -38,7 +38,8 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 	// The attributes are downloaded before the files, because the catalog records the modification time of each
 	// saved file, which must not change later.
 	t.ID = c.ID
-	if t.Attrs, err = d.Kind.FetchAttrs(ctx, c, nil); err != nil {
+	t.Attrs, err = d.Kind.FetchAttrs(ctx, c, nil)
+	if err != nil {
 		return err
 	}
 	if t.Attrs != nil {
@@ -57,7 +58,8 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 			return err
 		}
 	}
-	if got.Problems, got.ProblemCount = t.Problems.First, t.Problems.Count; got.ProblemCount > 0 {
+	got.Problems, got.ProblemCount = t.Problems.First, t.Problems.Count
+	if got.ProblemCount > 0 {
 		got.Files, got.Size = got.Files-got.ProblemCount, got.Size-t.Missing.Load()
 		return t.CheckComplete()
 	}

@@ -88,7 +88,8 @@ func (d *Download) findOwnShares(target string, id content.ID) (shares []ownShar
 			isRestored := s.local == "." && r.ID == id
 			isAffected = !isRestored && (isWatched || !disk.IsGone(r.Path))
 		} else if !disk.IsGone(target) {
-			if isAffected, err = d.Catalog.HasFilesAt(r.Key, filepath.Join(r.Path, r.TargetInside)); err != nil {
+			isAffected, err = d.Catalog.HasFilesAt(r.Key, filepath.Join(r.Path, r.TargetInside))
+			if err != nil {
 				return nil, err
 			}
 		}

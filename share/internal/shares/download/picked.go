@@ -41,7 +41,8 @@ func (p PickedPart) fetchAttrs(ctx context.Context, d *Download) (disk.Attrs, er
 	}
 	a.once.Do(func() {
 		var all *listing.File
-		if all, a.err = d.fetchAttrsByID(ctx, a.ID, nil); all != nil {
+		all, a.err = d.fetchAttrsByID(ctx, a.ID, nil)
+		if all != nil {
 			defer all.Discard()
 			a.byPath = selectAttrs(all, a.Files)
 		}

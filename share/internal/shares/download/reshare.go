@@ -95,7 +95,8 @@ func (d *Download) rememberNetwork(id content.ID, listFiles func() ([]content.ID
 	}
 	ids := []content.ID{id}
 	if listFiles != nil {
-		if ids, err = listFiles(); err != nil {
+		ids, err = listFiles()
+		if err != nil {
 			return err
 		}
 	}

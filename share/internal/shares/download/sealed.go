@@ -34,7 +34,8 @@ func (s *sealedKind) SaveContent(ctx context.Context, c resolve.Candidate) (got 
 	d.Meter.Phase(report.PhaseFetching)
 	d.options.NoServe, d.sizeExact, d.openPlain = true, true, s.openPlaintextFile
 	if replica := c.Sealed(); replica != nil {
-		if s.data, err = d.Opener.DataOf(ctx, replica, c.Holders, reader.Options{StallMax: d.sources.Patience()}); err != nil {
+		s.data, err = d.Opener.DataOf(ctx, replica, c.Holders, reader.Options{StallMax: d.sources.Patience()})
+		if err != nil {
 			return got, err
 		}
 	}

@@ -47,7 +47,8 @@ func (d *Download) chooseAndOpenTarget(name names.Name, id content.ID, kind name
 			dir, at.base = filepath.Dir(t), filepath.Base(t)
 		}
 	}
-	if dir, err = filepath.Abs(dir); err != nil {
+	dir, err = filepath.Abs(dir)
+	if err != nil {
 		return at, err
 	}
 	if err := d.Mounts.Check(dir); err != nil {
@@ -62,7 +63,8 @@ func (d *Download) chooseAndOpenTarget(name names.Name, id content.ID, kind name
 		return at, err
 	}
 	if at.base == "" {
-		if at.base = d.localName(name, root); at.base != string(spelled) {
+		at.base = d.localName(name, root)
+		if at.base != string(spelled) {
 			d.renamedNote = fmt.Sprintf("%s was saved as %s", names.Escape(string(spelled)), names.Escape(at.base))
 		}
 	}
@@ -86,7 +88,8 @@ func (d *Download) openDirTarget(c resolve.Candidate) (at target, err error) {
 	if d.options.Path != "" {
 		c.Name = baseName(d.options.Path)
 	}
-	if at, err = d.chooseAndOpenTarget(c.Name, c.ID, names.KindDir); err != nil {
+	at, err = d.chooseAndOpenTarget(c.Name, c.ID, names.KindDir)
+	if err != nil {
 		return at, err
 	}
 	if own := d.System.OtherSpelling(at.parent, at.base); own != "" && at.path != d.options.Target {

@@ -82,7 +82,8 @@ func (g *GrowingFiles) CheckAtRest(local string, l Look, now time.Time) error {
 
 // advance returns the state after another look.
 func (g growth) advance(l Look, now time.Time) growth {
-	if g.looked = now; l.Identity == g.last.Identity {
+	g.looked = now
+	if l.Identity == g.last.Identity {
 		return g
 	}
 	continues := now.Sub(g.changed) < restFor

@@ -48,10 +48,12 @@ func (r *Reader) HashFile(ctx context.Context, local string, hashed func(n int))
 		}
 	}
 	h.Path, h.Record.Identity = filepath.Join(r.Dir, filepath.FromSlash(local)), before.SettledInPlace(false, start)
-	if h.Record.ID, h.Outboard, err = disk.Hash(ctx, file, before.Size, true, hashed); err != nil {
+	h.Record.ID, h.Outboard, err = disk.Hash(ctx, file, before.Size, true, hashed)
+	if err != nil {
 		return h, err
 	}
-	if info, err = disk.StatOpen(file); err != nil {
+	info, err = disk.StatOpen(file)
+	if err != nil {
 		return h, err
 	}
 	if disk.IdentityOf(info) != before {

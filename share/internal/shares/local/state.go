@@ -35,7 +35,8 @@ func (fl *Files) Examine(ctx context.Context, s *report.Share, r catalog.Record)
 }
 
 func (fl *Files) findStateAndProblems(ctx context.Context, s *report.Share, r catalog.Record) (err error) {
-	if s.State, err = fl.State(ctx, r); err != nil || r.Kind != names.KindDir || s.State != report.StateShared {
+	s.State, err = fl.State(ctx, r)
+	if err != nil || r.Kind != names.KindDir || s.State != report.StateShared {
 		return err
 	}
 	for _, id := range []content.ID{r.ID, r.Attrs} {

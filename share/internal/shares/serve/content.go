@@ -133,7 +133,8 @@ func (d *dataServer) locateContent(id content.ID) (catalog.Holders, error) {
 			ids[i] = q.ID
 		}
 		var err error
-		if d.found, err = d.server.Catalog.FilesOf(ids); err != nil {
+		d.found, err = d.server.Catalog.FilesOf(ids)
+		if err != nil {
 			return catalog.Holders{}, err
 		}
 	}

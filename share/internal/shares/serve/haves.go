@@ -53,7 +53,8 @@ func (s *Server) answerAvailabilityRequest(ctx context.Context, w io.Writer, q w
 		for _, addr := range addrs[:min(len(addrs), wire.PeerAddrsMax)] {
 			t.Addrs = append(t.Addrs, addr.String())
 		}
-		if a.Peers = append(a.Peers, t); len(a.Peers) == wire.PeersMax {
+		a.Peers = append(a.Peers, t)
+		if len(a.Peers) == wire.PeersMax {
 			break
 		}
 	}

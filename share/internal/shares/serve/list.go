@@ -43,7 +43,8 @@ func (s *Server) answerList(ctx context.Context, w io.Writer, q wire.MetaRequest
 	before := catalog.NewestShare
 	if q.After != "" {
 		var ok bool
-		if before, ok = s.cursors.parseCursor(q.After); !ok {
+		before, ok = s.cursors.parseCursor(q.After)
+		if !ok {
 			return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: "unknown cursor"})
 		}
 	}

@@ -94,7 +94,8 @@ func (s *Server) serveRecipes(ctx context.Context, stream node.Stream) error {
 		}
 		asked := node.Resting(ctx)
 		h, payload, err := wire.ReadFrame(in, buf)
-		if asked(); errors.Is(err, io.EOF) {
+		asked()
+		if errors.Is(err, io.EOF) {
 			return nil
 		} else if err != nil {
 			return err

@@ -32,7 +32,8 @@ func (s *Server) answerSearch(ctx context.Context, w io.Writer, request wire.Met
 	var scanned search.Scanned
 	if request.Inside {
 		var err error
-		if scanned, end.Inside, err = s.scanInTurn(ctx, *q, from, to); err != nil {
+		scanned, end.Inside, err = s.scanInTurn(ctx, *q, from, to)
+		if err != nil {
 			return err
 		}
 	}

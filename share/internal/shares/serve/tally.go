@@ -76,7 +76,8 @@ func (d *dataServer) reportTallies() {
 			d.server.Uploaded(d.from.ID, t.share, t.sent, 0)
 		}
 	}
-	if d.tallies = nil; d.tally != nil {
+	d.tallies = nil
+	if d.tally != nil {
 		d.tally.sent, d.tallies = 0, []*tally{d.tally}
 	}
 }

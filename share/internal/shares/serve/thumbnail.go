@@ -35,7 +35,8 @@ func (s *Server) serveThumbnail(ctx context.Context, stream node.Stream) error {
 	var id content.ID
 	asked := node.Resting(ctx)
 	_, err := io.ReadFull(stream, id[:])
-	if asked(); err != nil {
+	asked()
+	if err != nil {
 		return err
 	}
 	status, small := s.makeThumbnailIfAllowed(ctx, stream, id)

@@ -54,7 +54,8 @@ func (u *uploads) endStream(p peer.ID) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	to := u.byPeer[p]
-	if to.streams--; to.streams > 0 {
+	to.streams--
+	if to.streams > 0 {
 		return
 	}
 	delete(u.byPeer, p)
@@ -134,7 +135,8 @@ func (s *Server) CountUploads() int64 {
 func (s *Server) addNamesToUploads(list []report.Upload) ([]report.Upload, error) {
 	for i := range list {
 		var err error
-		if list[i].Name, err = s.Catalog.NameOf(list[i].ID); err != nil {
+		list[i].Name, err = s.Catalog.NameOf(list[i].ID)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -114,7 +114,8 @@ func (d *dirEvents) DropStale(dirs iter.Seq[string]) {
 // Release records that one share no longer needs the notifications for dir. If no other share needs them,
 // they end.
 func (d *dirEvents) Release(dir string) {
-	if d.uses[dir]--; d.uses[dir] > 0 {
+	d.uses[dir]--
+	if d.uses[dir] > 0 {
 		return
 	}
 	delete(d.uses, dir)

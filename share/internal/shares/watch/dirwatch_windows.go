@@ -61,11 +61,13 @@ func openDirWatch(dir string, subtree bool) (*dirWatch, error) {
 	w := &dirWatch{dir: dir, subtree: subtree, remote: drive == windows.DRIVE_REMOTE, began: time.Now(),
 		stopping: make(chan struct{}), ended: make(chan struct{}), buffer: make([]byte, changesBytes)}
 	var err error
-	if w.handle, err = openDir(dir, windows.FILE_LIST_DIRECTORY); err != nil {
+	w.handle, err = openDir(dir, windows.FILE_LIST_DIRECTORY)
+	if err != nil {
 		return nil, &fs.PathError{Op: "watch", Path: dir, Err: err}
 	}
 	w.number = readDirNumber(w.handle)
-	if w.request.HEvent, err = windows.CreateEvent(nil, 1, 0, nil); err == nil {
+	w.request.HEvent, err = windows.CreateEvent(nil, 1, 0, nil)
+	if err == nil {
 		err = w.requestChanges()
 	}
 	if err != nil {
@@ -139,7 +141,8 @@ func (w *dirWatch) awaitChanges() (changes []fsnotify.Event, err error) {
 			return nil, err
 		}
 		if time.Since(w.checked) > inPlaceEvery/2 {
-			if w.checked = time.Now(); !w.isInPlace() {
+			w.checked = time.Now()
+			if !w.isInPlace() {
 				return nil, errMoved
 			}
 		}
@@ -181,7 +184,8 @@ func decodeChanges(b []byte) (changes []fsnotify.Event) {
 		for i := range name {
 			name[i] = binary.LittleEndian.Uint16(b[head+2*i:])
 		}
-		if changes = append(changes, fsnotify.Event{Name: syscall.UTF16ToString(name), Op: actions[action]}); next == 0 {
+		changes = append(changes, fsnotify.Event{Name: syscall.UTF16ToString(name), Op: actions[action]})
+		if next == 0 {
 			return changes
 		}
 		b = b[next:]

@@ -65,7 +65,8 @@ func (e *edits) isUneditedSince(from time.Time, oldPath, newPath string) bool {
 		if at.Before(from) {
 			continue
 		}
-		if seen++; seen > editsSeen || path == oldPath || path == newPath {
+		seen++
+		if seen > editsSeen || path == oldPath || path == newPath {
 			return false
 		}
 		if _, err := os.Lstat(path); err != nil {

@@ -131,7 +131,8 @@ func (n *notifier) Remove(dir string) {
 	delete(n.watches, dir)
 	if key := strings.ToUpper(dir); n.added[dir] {
 		delete(n.added, dir)
-		if n.folded[key]--; n.folded[key] == 0 {
+		n.folded[key]--
+		if n.folded[key] == 0 {
 			delete(n.folded, key)
 		}
 	}
@@ -214,11 +215,14 @@ var shortName = regexp.MustCompile(`^[^.]{1,6}~[0-9]{1,6}(\.[^.]{1,3})?$`)
 func (n *notifier) makeEvents(dir string, change fsnotify.Event) []fsnotify.Event {
 	path := dir
 	for name := range strings.SplitSeq(change.Name, `\`) {
-		if dir = path; !n.isAdded(dir) {
+		dir = path
+		if !n.isAdded(dir) {
 			return nil
 		}
-		if path = filepath.Join(dir, name); shortName.MatchString(name) {
-			if path, _ = findSpelling(path); path == "" { // it is gone, so only a scan of dir can tell what it was
+		path = filepath.Join(dir, name)
+		if shortName.MatchString(name) {
+			path, _ = findSpelling(path)
+			if path == "" { // it is gone, so only a scan of dir can tell what it was
 				return []fsnotify.Event{{Name: dir, Op: change.Op}}
 			}
 		}

@@ -54,7 +54,8 @@ func (w *Watcher) scanShare(ctx context.Context, r *root) {
 	e := &scanDirs{watcher: w, root: r, dirs: map[string]bool{}, sifted: len(r.in) == 0}
 	w.dirs.BeginTree(r.path)
 	e.watchDir(filepath.Dir(r.path)) // also watch the parent directory, because the share may be replaced or reappear there
-	if result, err = w.Config.Scan(ctx, r.path, nil, e.watchDir); ctx.Err() != nil {
+	result, err = w.Config.Scan(ctx, r.path, nil, e.watchDir)
+	if ctx.Err() != nil {
 		return
 	}
 	w.unwatchDirsExcept(r, e.dirs)
@@ -150,7 +151,8 @@ func (w *Watcher) finishScan(r *root, took time.Duration, result Result, allRepo
 	r.err = err
 	r.events, r.dirs = allReported && watchErr == nil && err == nil, len(r.in)
 	r.files = result.Share.Files
-	if r.again = (time.Time{}); result.Again > 0 {
+	r.again = (time.Time{})
+	if result.Again > 0 {
 		r.again = r.scanned.Add(max(result.Again, took))
 	}
 	r.away = result.Away || errors.Is(err, catalog.ErrAway) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, disk.ErrSilent)

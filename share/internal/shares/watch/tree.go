@@ -72,7 +72,8 @@ func (t *Tree) collectEvents(ctx context.Context, events <-chan fsnotify.Event, 
 		case e := <-events:
 			isWrite := saved.noteEvent(e, time.Now())
 			local, err := filepath.Rel(t.root, e.Name)
-			if local = filepath.ToSlash(local); err != nil || disk.HasPartialName(local) {
+			local = filepath.ToSlash(local)
+			if err != nil || disk.HasPartialName(local) {
 				continue
 			}
 			t.markChanged(local, isWrite)
@@ -89,7 +90,8 @@ func (t *Tree) collectEvents(ctx context.Context, events <-chan fsnotify.Event, 
 		case <-ctx.Done():
 			return
 		}
-		if rest = time.After(Quiet); late == nil {
+		rest = time.After(Quiet)
+		if late == nil {
 			late = time.After(treeLateMax)
 		}
 	}

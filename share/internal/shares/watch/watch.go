@@ -277,7 +277,8 @@ func (w *Watcher) startNotifications(ctx context.Context, collecting *sync.WaitG
 	if w.dirs.uses != nil {
 		return
 	}
-	if w.dirs = newDirEvents(); w.dirs.failed != nil {
+	w.dirs = newDirEvents()
+	if w.dirs.failed != nil {
 		w.Log.Warn("the system does not report changes: scanning watched shares instead", "err", w.dirs.failed)
 		return
 	}

@@ -206,7 +206,8 @@ func (ru *Rules) RecordArrival(path string, scope report.Scope) (done func()) {
 	return func() {
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		if a.at[path] = a.at[path][1:]; len(a.at[path]) == 0 { // this removes the oldest scope, which may belong to another download; but downloads to the same path mostly have the same scope
+		a.at[path] = a.at[path][1:]
+		if len(a.at[path]) == 0 { // this removes the oldest scope, which may belong to another download; but downloads to the same path mostly have the same scope
 			delete(a.at, path)
 		}
 	}

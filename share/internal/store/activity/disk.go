@@ -58,7 +58,8 @@ func (h header) isPaused() bool { return len(h.Pauses) > 0 && h.Pauses[len(h.Pau
 
 // withPause begins or ends a pause. If there are too many, it joins the oldest two, which hides more and never less.
 func (h header) withPause(paused bool, now time.Time) header {
-	switch h.Pauses = slices.Clone(h.Pauses); {
+	h.Pauses = slices.Clone(h.Pauses)
+	switch {
 	case paused == h.isPaused():
 	case paused:
 		h.Pauses = append(h.Pauses, pause{From: now})
@@ -87,7 +88,8 @@ func (l *List) loadHeader() error {
 		return err
 	}
 	err = json.NewDecoder(io.LimitReader(f, fileMax)).Decode(&l.header)
-	if f.Close(); err != nil || l.header.V != version {
+	f.Close()
+	if err != nil || l.header.V != version {
 		_, err = l.loadRows() // sets the file aside
 	}
 	return err
@@ -199,7 +201,8 @@ func selectNewest(lines []line) (rows []report.Activity) {
 		if next.Action == report.ActivityUpload {
 			used = &uploads
 		}
-		if used.rows, used.bytes = used.rows+1, used.bytes+next.length; used.rows <= rowsMax && used.bytes <= rowBytesMax {
+		used.rows, used.bytes = used.rows+1, used.bytes+next.length
+		if used.rows <= rowsMax && used.bytes <= rowBytesMax {
 			rows = append(rows, next.Activity)
 		}
 	}

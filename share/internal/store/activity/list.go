@@ -112,7 +112,8 @@ func (l *List) isRetry(next line) bool {
 	if l.messages[next.ID] || reflect.DeepEqual(l.failures[next.ID], next.Activity) {
 		return true
 	}
-	switch delete(l.failures, next.ID); {
+	delete(l.failures, next.ID)
+	switch {
 	case next.Action == report.ActivityReceive && next.Count == 0:
 		limit.MakeRoom(l.messages, recentMax)
 		l.messages[next.ID] = true
@@ -192,12 +193,14 @@ func (l *List) IsOn() bool {
 func (l *List) Switch(on bool) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.off = !on; l.off == l.header.isPaused() {
+	l.off = !on
+	if l.off == l.header.isPaused() {
 		return nil
 	}
 	defer l.revision.Add(1)
 	rows, err := l.loadRows()
-	if l.header = l.header.withPause(l.off, time.Now().UTC()); err != nil {
+	l.header = l.header.withPause(l.off, time.Now().UTC())
+	if err != nil {
 		return err
 	}
 	return l.replaceFile(l.header, rows)

@@ -160,7 +160,8 @@ func DescribeReceived(o report.Offer, saved []report.Got, err error) report.Acti
 	if err == nil {
 		return a
 	}
-	if a.Size = o.Size; len(saved) > 0 {
+	a.Size = o.Size
+	if len(saved) > 0 {
 		a.Outcome = report.OutcomePartial
 	}
 	for _, item := range o.Items {
@@ -192,11 +193,13 @@ func DescribeSent(o report.Offer, paths []string, to report.OfferTaker) report.A
 	if to.Peer == "" {
 		a.Alias, a.Browser = "", to.Alias
 	}
-	if a.ID = makeID(a.Action, o.ID, string(a.Peer), a.Browser); o.Sealed {
+	a.ID = makeID(a.Action, o.ID, string(a.Peer), a.Browser)
+	if o.Sealed {
 		a.ID, paths = makeID(a.Action, o.ID), nil // the paths are those of temporary encrypted files
 	}
 	for i, item := range o.Items {
-		if a.Items = append(a.Items, report.ActivityItem{Name: string(item.Name), Kind: item.Kind}); len(paths) == o.Count {
+		a.Items = append(a.Items, report.ActivityItem{Name: string(item.Name), Kind: item.Kind})
+		if len(paths) == o.Count {
 			a.Items[i].Path = paths[i]
 		}
 	}

@@ -89,7 +89,8 @@ func (rs Replicas) Damaged() ([]content.ID, error) {
 			id := content.ID(k[:32])
 			ids = append(ids, id)
 			last := binary.BigEndian.AppendUint64(bytes.Clone(id[:]), 1<<64-1)
-			if k, _ = cursor.Seek(last); bytes.Equal(k, last) {
+			k, _ = cursor.Seek(last)
+			if bytes.Equal(k, last) {
 				k, _ = cursor.Next()
 			}
 		}
@@ -198,7 +199,8 @@ func (c *Catalog) markFilesForReread(key Key) error {
 		if err != nil {
 			return err
 		}
-		if files = append(files, f); len(files) >= BatchMax {
+		files = append(files, f)
+		if len(files) >= BatchMax {
 			if err := flush(); err != nil {
 				return err
 			}

@@ -50,7 +50,8 @@ func (c *Catalog) findSharesInIndex(bucket, prefix []byte, max int) ([]Record, e
 			if err != nil {
 				return nil, err
 			}
-			if found = append(found, r); len(found) >= max {
+			found = append(found, r)
+			if len(found) >= max {
 				break
 			}
 		}

@@ -172,7 +172,8 @@ const (
 )
 
 func decodeFollowed(k, v []byte) (f Followed, err error) {
-	if f, err = unmarshalFollowed(v); err != nil || len(k) != 8 {
+	f, err = unmarshalFollowed(v)
+	if err != nil || len(k) != 8 {
 		return f, fmt.Errorf("catalog: followed folder %x: %w", k, err)
 	}
 	f.Key = Key(binary.BigEndian.Uint64(k))
@@ -197,7 +198,8 @@ func (c *Catalog) PutFollowed(f *Followed) error {
 	return c.db.Update(func(tx *bbolt.Tx) (err error) {
 		b := tx.Bucket(bucketFollowed)
 		if f.Key == 0 {
-			if f.Key, err = allocateKey(b); err != nil {
+			f.Key, err = allocateKey(b)
+			if err != nil {
 				return err
 			}
 		} else if b.Get(f.Key.Bytes()) == nil {
@@ -238,7 +240,8 @@ func (c *Catalog) RemoveFollowed(key Key) error {
 			if err != nil {
 				return err
 			}
-			if paths = append(paths, f.Path); len(paths) == BatchMax {
+			paths = append(paths, f.Path)
+			if len(paths) == BatchMax {
 				break
 			}
 		}

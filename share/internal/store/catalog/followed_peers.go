@@ -42,7 +42,8 @@ func unmarshalFollowed(data []byte) (_ Followed, err error) {
 	for _, p := range append(s.Peers, s.Unnamed...) {
 		info := peer.AddrInfo{Addrs: p.Addrs}
 		if p.ID != "" {
-			if info.ID, err = peer.Decode(p.ID); err != nil {
+			info.ID, err = peer.Decode(p.ID)
+			if err != nil {
 				return Followed{}, err
 			}
 		}

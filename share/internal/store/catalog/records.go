@@ -215,7 +215,8 @@ func (c *Catalog) updateWithdrawal(tx *bbolt.Tx, changed Record) error {
 	case data == nil:
 		return deleteFromBoundedBucket(b, name[:])
 	case b == nil:
-		if b, err = tx.CreateBucket(bucketWithdrawals); err != nil {
+		b, err = tx.CreateBucket(bucketWithdrawals)
+		if err != nil {
 			return err
 		}
 	}

@@ -50,7 +50,8 @@ func (rs Replicas) RecoverDir(list HashedFile, entries iter.Seq2[names.Entry, er
 			return errors.Join(err, missing)
 		}
 		r = ReplicaRecord{Stage: ReplicaComplete, Kind: names.KindDir, Bytes: r.Bytes, Verified: now.UnixNano()}
-		if used, err = putRecoveredReplica(tx, list, &r); err != nil {
+		used, err = putRecoveredReplica(tx, list, &r)
+		if err != nil {
 			return err
 		}
 		for e, err := range entries {
@@ -88,7 +89,8 @@ func checkRecoverable(tx *bbolt.Tx, id content.ID) (r ReplicaRecord, recoverable
 
 // putRecoveredReplica records a file, and the replica with the same ID.
 func putRecoveredReplica(tx *bbolt.Tx, f HashedFile, r *ReplicaRecord) (used Charge, err error) {
-	if used, err = putStoredFile(tx, f); err != nil {
+	used, err = putStoredFile(tx, f)
+	if err != nil {
 		return used, err
 	}
 	if _, err := addFileToReplica(tx, f.Record.ID, r, Part{f.Record.ID, PartRecord{Size: f.Record.Identity.Size}}); err != nil {

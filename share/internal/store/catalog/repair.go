@@ -34,13 +34,15 @@ func Repair(path string) (r report.CatalogRepaired, err error) {
 	}
 	defer c.Close()
 	c.DisableSync()
-	if r, err = c.salvageFrom(path); err != nil {
+	r, err = c.salvageFrom(path)
+	if err != nil {
 		return r, fmt.Errorf("repair %s: %w", path, err)
 	}
 	if err := errors.Join(c.db.Sync(), c.Close()); err != nil {
 		return r, err
 	}
-	if r.Kept = osfile.DamagedName(path); r.Intact {
+	r.Kept = osfile.DamagedName(path)
+	if r.Intact {
 		r.Kept = osfile.MarkedName(path, ".old")
 	}
 	if os.Link(path, r.Kept) != nil { // some file systems have no links, and a crash between the two renames leaves no catalog
@@ -76,7 +78,8 @@ func (c *Catalog) salvageFrom(path string) (r report.CatalogRepaired, err error)
 		}
 	}
 	_, r.LostFollowed = s.gaps[string(bucketFollowed)]
-	if r.Replicas, err = s.dropReplicasIfIncomplete(); err != nil {
+	r.Replicas, err = s.dropReplicasIfIncomplete()
+	if err != nil {
 		return r, err
 	}
 	err = s.copyShares(&r)
@@ -186,7 +189,8 @@ func (s *salvage) newBatchWriter() (add func(change func(*bbolt.Tx) error) error
 		return err
 	}
 	return func(change func(*bbolt.Tx) error) error {
-		if batch = append(batch, change); len(batch) < BatchMax {
+		batch = append(batch, change)
+		if len(batch) < BatchMax {
 			return nil
 		}
 		return flush()

@@ -242,7 +242,8 @@ func unrefStoredFile(tx *bbolt.Tx, id content.ID) (wasLastRef bool, err error) {
 	if err != nil || !ok {
 		return false, err
 	}
-	if s.Refs--; s.Refs > 0 {
+	s.Refs--
+	if s.Refs > 0 {
 		return false, tx.Bucket(bucketStored).Put(id[:], s.encode())
 	}
 	if err := errors.Join(tx.Bucket(bucketStored).Delete(id[:]), clearDamage(tx, id)); err != nil {

@@ -17,7 +17,8 @@ func (c *Catalog) Revise(r Record, changed []HashedFile, gone []string) (dropped
 		if now.Seq != r.InsteadSeq {
 			return ErrReplaced
 		}
-		if dropped, err = changeFileRecords(tx, r.Key, changed, gone); err != nil {
+		dropped, err = changeFileRecords(tx, r.Key, changed, gone)
+		if err != nil {
 			return err
 		}
 		return errors.Join(unindexShare(tx, now), putShare(tx, r), indexShare(tx, r), c.updateWithdrawal(tx, r), c.updateWithdrawal(tx, now))
@@ -31,7 +32,8 @@ func changeFileRecords(tx *bbolt.Tx, key Key, changed []HashedFile, gone []strin
 	for _, f := range changed {
 		paths = append(paths, f.Path)
 	}
-	if dropped, err = deleteFileRecords(tx, key, paths); err != nil {
+	dropped, err = deleteFileRecords(tx, key, paths)
+	if err != nil {
 		return nil, err
 	}
 	if err := putFiles(tx, key, changed); err != nil {

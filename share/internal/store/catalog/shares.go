@@ -54,7 +54,8 @@ func (c *Catalog) Begin(path string) (Key, error) {
 // insertRecord stores r under a new key, without index entries, and returns the key.
 func (c *Catalog) insertRecord(r Record) (Key, error) {
 	err := c.db.Update(func(tx *bbolt.Tx) (err error) {
-		if r.Key, err = allocateKey(tx.Bucket(bucketShares)); err != nil {
+		r.Key, err = allocateKey(tx.Bucket(bucketShares))
+		if err != nil {
 			return err
 		}
 		return putShare(tx, r)
@@ -83,7 +84,8 @@ func (c *Catalog) MakeLive(r *Record, rest ...HashedFile) (old Key, err error) {
 	given := r.Key
 	err = c.updateBatched(func(tx *bbolt.Tx) (err error) {
 		if given == 0 {
-			if r.Key, err = allocateKey(tx.Bucket(bucketShares)); err != nil {
+			r.Key, err = allocateKey(tx.Bucket(bucketShares))
+			if err != nil {
 				return err
 			}
 		}
@@ -206,7 +208,8 @@ func (c *Catalog) RemoveUntil(ctx context.Context, key Key) error {
 					return err
 				}
 			}
-			if more, err = deleteFileRecordBatch(tx, key, batch); err != nil {
+			more, err = deleteFileRecordBatch(tx, key, batch)
+			if err != nil {
 				return err
 			}
 			if !more {
@@ -221,7 +224,8 @@ func (c *Catalog) RemoveUntil(ctx context.Context, key Key) error {
 		if err == nil && more && !tried {
 			tried = true
 			var complete bool
-			if complete, err = c.deleteContentIndexEntries(ctx, key); complete {
+			complete, err = c.deleteContentIndexEntries(ctx, key)
+			if complete {
 				batch = removeMax
 			}
 		}
@@ -365,7 +369,8 @@ func (c *Catalog) AddNew(files []*NewFile) error {
 			if !f.Added {
 				continue
 			}
-			if f.Record.Key, err = allocateKey(tx.Bucket(bucketShares)); err != nil {
+			f.Record.Key, err = allocateKey(tx.Bucket(bucketShares))
+			if err != nil {
 				return err
 			}
 			err = errors.Join(putFile(tx, f.Record.Key, f.File), tx.Bucket(bucketShares).Put(f.Record.Key.Bytes(), f.encoded), indexShare(tx, f.Record))
@@ -400,7 +405,8 @@ func (c *Catalog) ReadPaths(paths []string, of []names.Name) ([]PathRecords, err
 		all := make([]PathRecords, len(paths))
 		for i, path := range paths {
 			var err error
-			if all[i], err = loadPathRecords(tx, path); err != nil {
+			all[i], err = loadPathRecords(tx, path)
+			if err != nil {
 				return nil, err
 			}
 			all[i].New = all[i].Share.Key == 0 && isNewPathAndName(tx, path, of[i])

@@ -255,7 +255,8 @@ func (j *wordJoin) forEachMatch(words []string, allowed [][]byte, fn func(Record
 		if !ok {
 			return nil
 		}
-		if agreed++; key != at {
+		agreed++
+		if key != at {
 			at, agreed = key, 1
 		}
 		if agreed < len(words) {

@@ -114,7 +114,8 @@ func (w *AttrsWalk) Of(p names.Path) disk.Attrs {
 			w.above = append(w.above, w.at)
 		}
 		if read == skipAfter && w.seek != nil {
-			if w.skipTo(p); w.next == nil {
+			w.skipTo(p)
+			if w.next == nil {
 				break
 			}
 		}

@@ -22,7 +22,8 @@ const scanMax = 4 * names.ListingLineMax
 // Find searches in the sorted lines, so it reads only a small part of a large listing, and does not notice
 // every mistake that names.ReadListing would.
 func Find(r io.ReadSeeker, size int64, p names.Path) (e names.Entry, found bool, err error) {
-	if e, err = firstEntryFrom(r, size, string(p)); err != nil || e.Path == p {
+	e, err = firstEntryFrom(r, size, string(p))
+	if err != nil || e.Path == p {
 		return e, err == nil, err
 	}
 	inside := string(p) + "/" // other entries may sort between p and this prefix, such as "a.txt" before "a/b"
@@ -104,7 +105,8 @@ func Children(r io.ReadSeeker, size int64, dir names.Path) iter.Seq2[names.Entry
 				if !deeper || name != sub {
 					sub, read = name, 0
 				}
-				if read++; deeper && read > skipAfter {
+				read++
+				if deeper && read > skipAfter {
 					entries, more = entriesFrom(r, size, within+name+string(rune('/'+1))), true
 					break
 				}

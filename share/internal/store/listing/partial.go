@@ -61,7 +61,8 @@ func (d *Download) Find(ctx context.Context, p names.Path) (e names.Entry, found
 	if groups := content.GroupCount(size); groups <= wholeMax {
 		d.partial.Focus([]content.Span{{First: 0, Count: groups}})
 	}
-	if e, found, err = Find(d, size, p); err != nil {
+	e, found, err = Find(d, size, p)
+	if err != nil {
 		return e, false, err
 	}
 	cancel()

@@ -98,7 +98,8 @@ func findLine(f *File, p names.Path, pathOf func(line []byte) (names.Path, error
 	if err := seekNearPath(r, f.size, string(p), pathOf); err != nil {
 		return 0, nil, err
 	}
-	if at, err = r.Seek(0, io.SeekCurrent); err != nil {
+	at, err = r.Seek(0, io.SeekCurrent)
+	if err != nil {
 		return 0, nil, err
 	}
 	for lines := bufio.NewReaderSize(r, names.ListingLineMax); at < f.size; {
@@ -158,7 +159,8 @@ func findChangedPaths(old, now *File, max int, pathOf func(line []byte) (names.P
 			return nil, fmt.Errorf("%w: entries are out of order", names.ErrBadListing)
 		}
 		paths = append(paths, q)
-		if b.advance(); p == q {
+		b.advance()
+		if p == q {
 			a.advance()
 		}
 	}
@@ -179,7 +181,8 @@ func (r *lineReader) advance() {
 	if r.lines == nil {
 		r.lines = bufio.NewReaderSize(io.NewSectionReader(r.of.file, 0, r.of.size), 64<<10)
 	}
-	if r.line = nil; r.at < r.of.size && r.err == nil {
+	r.line = nil
+	if r.at < r.of.size && r.err == nil {
 		r.line, r.err = readLine(r.lines)
 		r.at += int64(len(r.line))
 	}

@@ -74,7 +74,8 @@ func (c *challengeRun) challengeDir(ctx context.Context, id content.ID) error {
 		if err != nil {
 			return err
 		}
-		if parts = parseListingPart(data); len(parts) == 0 {
+		parts = parseListingPart(data)
+		if len(parts) == 0 {
 			return nil
 		}
 	}
@@ -137,7 +138,8 @@ func pickWeightedRandomFile(parts []catalog.Part) catalog.Part {
 	}
 	at := rand.Int64N(groups)
 	for _, p := range parts {
-		if at -= content.GroupCount(p.Size); at < 0 {
+		at -= content.GroupCount(p.Size)
+		if at < 0 {
 			return p
 		}
 	}

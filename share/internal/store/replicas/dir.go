@@ -50,7 +50,8 @@ func (h *replicaDownload) downloadDir(ctx context.Context) error {
 	if err := h.reserveSpace(missing); err != nil {
 		return err
 	}
-	if h.written, err = disk.OpenTreeSync(h.root, t.Files); err != nil {
+	h.written, err = disk.OpenTreeSync(h.root, t.Files)
+	if err != nil {
 		return err
 	}
 	defer h.written.Close()
@@ -106,7 +107,8 @@ func (h *replicaDownload) recordListedFiles(list *listing.File) (missing catalog
 		if e.Kind != names.KindFile {
 			continue
 		}
-		if batch = append(batch, catalog.Part{ID: e.ID, PartRecord: catalog.PartRecord{Size: e.Size}}); len(batch) == claimMax {
+		batch = append(batch, catalog.Part{ID: e.ID, PartRecord: catalog.PartRecord{Size: e.Size}})
+		if len(batch) == claimMax {
 			if err := flush(); err != nil {
 				return missing, err
 			}

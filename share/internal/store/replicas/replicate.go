@@ -156,7 +156,8 @@ func (h *replicaDownload) run(ctx context.Context) (err error) {
 	if err := os.MkdirAll(h.dir, 0o700); err != nil {
 		return disk.NoSpace(err)
 	}
-	if h.root, err = os.OpenRoot(h.dir); err != nil {
+	h.root, err = os.OpenRoot(h.dir)
+	if err != nil {
 		return err
 	}
 	defer h.root.Close()
@@ -444,7 +445,8 @@ func (s *Store) removeReplica(ctx context.Context, id content.ID) error {
 		if err := ctx.Err(); err != nil {
 			return err // a later Replicate or Release, or the next Open, continues the removal
 		}
-		if removed, more, err = s.removeFileBatch(id, content.ID{}, removed); err != nil {
+		removed, more, err = s.removeFileBatch(id, content.ID{}, removed)
+		if err != nil {
 			return err
 		}
 	}

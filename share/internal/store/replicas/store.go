@@ -111,7 +111,8 @@ func Open(cfg Config) (*Store, error) {
 	s := &Store{Config: cfg, slots: make(chan struct{}, parallelMax), mounted: make(chan struct{}, 1),
 		unfinished: map[content.ID]catalog.Charge{}, busy: map[content.ID]chan struct{}{}}
 	var err error
-	if s.used, err = s.Catalog.Replicas.UsedSpace(); err != nil {
+	s.used, err = s.Catalog.Replicas.UsedSpace()
+	if err != nil {
 		return nil, err
 	}
 	if s.checkMounted() != nil {

@@ -50,7 +50,8 @@ func (t *Tree) run(ctx context.Context) error {
 		return err
 	}
 	defer t.disk.Close()
-	if t.plan, err = t.Review(ctx); err != nil {
+	t.plan, err = t.Review(ctx)
+	if err != nil {
 		return err
 	}
 	if err := t.saveFilesIntoDir(ctx, root); err != nil {
@@ -151,7 +152,8 @@ func hasData(root *os.Root) (some bool) {
 			return err
 		}
 		info, err := d.Info()
-		if some = err == nil && info.Size() > 0; some {
+		some = err == nil && info.Size() > 0
+		if some {
 			return fs.SkipAll
 		}
 		return err
@@ -183,7 +185,8 @@ func (t *Tree) Keep(ctx context.Context) (attrs content.ID, rest []catalog.Hashe
 	if t.Attrs == nil {
 		return attrs, rest, nil
 	}
-	if kept, err = t.Attrs.Keep(ctx); err != nil {
+	kept, err = t.Attrs.Keep(ctx)
+	if err != nil {
 		return attrs, nil, err
 	}
 	return kept.Record.ID, append(rest, kept), nil

@@ -38,7 +38,8 @@ func (t *Tree) saveFilesIntoDir(ctx context.Context, root *os.Root) error {
 				continue
 			}
 			err := disk.NoSpace(t.job.Catalog.PutFiles(t.Key, batch))
-			if t.Unrecorded = errors.Is(err, report.ErrNoSpace); err != nil && !t.Unrecorded {
+			t.Unrecorded = errors.Is(err, report.ErrNoSpace)
+			if err != nil && !t.Unrecorded {
 				return err
 			}
 		}
@@ -222,7 +223,8 @@ func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) er
 		if e.Size > content.GroupSize {
 			return f.startLarge(file)
 		}
-		if batch = append(batch, file); len(batch) < smallBatch {
+		batch = append(batch, file)
+		if len(batch) < smallBatch {
 			return nil
 		}
 		return flush()
@@ -290,7 +292,8 @@ func (f *filler) copyOrRequestFiles(ctx context.Context, files []*fetch.SmallFil
 		if err != nil {
 			return err
 		}
-		if missing, err = f.copyFiles(ctx, &dir, missing, read); err != nil {
+		missing, err = f.copyFiles(ctx, &dir, missing, read)
+		if err != nil {
 			return err
 		}
 	}

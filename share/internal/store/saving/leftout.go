@@ -90,7 +90,8 @@ func (t *Tree) skipFileOrFail(e names.Entry, err error) (fatal error) {
 	why := err.Error()
 	var bad *report.CorruptError
 	if words, ok := errors.AsType[*saveError](err); ok {
-		if why = words.reason; why == disk.LongName {
+		why = words.reason
+		if why == disk.LongName {
 			why += ": download it separately with --path, and set a shorter name with -o"
 		}
 	} else if errors.As(err, &bad) {

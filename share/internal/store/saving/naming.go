@@ -170,8 +170,11 @@ func stageFile(root *os.Root, f *fetch.SmallFile, data []byte, replace, foreign 
 	made := p.mode
 	if !p.targetExists() {
 		p.finalMode = true // the file has its final mode from the start, like any new file
-	} else if made = 0o600; !replace {
-		return nil, fs.ErrExist
+	} else {
+		made = 0o600
+		if !replace {
+			return nil, fs.ErrExist
+		}
 	}
 	create := func() (err error) {
 		p.file, err = root.OpenFile(p.temp, os.O_RDWR|os.O_CREATE|os.O_EXCL, made)

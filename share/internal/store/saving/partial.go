@@ -208,7 +208,8 @@ func (p *partialFile) Prepare(size int64, o *content.Outboard) (*bitfield.Bitfie
 	have := bitfield.New(content.GroupCount(size))
 	if o != nil {
 		p.meter.Begin(report.PhaseVerifying, min(size, info.Size()))
-		if have, err = p.findIntactParts(size, content.GroupSize, func(i int64, data []byte) bool { return o.VerifyGroup(i, data) == nil }); err != nil {
+		have, err = p.findIntactParts(size, content.GroupSize, func(i int64, data []byte) bool { return o.VerifyGroup(i, data) == nil })
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -399,7 +400,8 @@ func (p *partialFile) setFinalMode(replace bool) error {
 	var old *disk.FileProperties
 	if replace {
 		var err error
-		if old, err = disk.ReadProperties(p.root, p.name); err != nil {
+		old, err = disk.ReadProperties(p.root, p.name)
+		if err != nil {
 			return err
 		}
 	}

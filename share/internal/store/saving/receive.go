@@ -57,10 +57,12 @@ func Receive(root *os.Root, sys disk.System, r IncomingFile, foreign bool, in io
 	}
 	// The name is random, so that moveToFreeName can't rename the file of another upload.
 	p.temp = ReceivedTemp + " " + rand.Text() + disk.PartialSuffix
-	if p.file, err = root.OpenFile(p.temp, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600); err != nil {
+	p.file, err = root.OpenFile(p.temp, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
 		return "", 0, disk.NoSpace(err)
 	}
-	if size, err = receiveBytes(p.file, in, r.Max); err == nil && r.Size >= 0 && size != r.Size {
+	size, err = receiveBytes(p.file, in, r.Max)
+	if err == nil && r.Size >= 0 && size != r.Size {
 		err = fmt.Errorf("only %d of %d bytes arrived", size, r.Size)
 	}
 	if err == nil {
@@ -120,7 +122,8 @@ func receiveBytes(f *os.File, in io.Reader, max int64) (size int64, err error) {
 		}
 		disk.StartWriteback(f, false)
 		n, err := io.CopyN(f, in, receiveStep)
-		if size += n; size > max {
+		size += n
+		if size > max {
 			return size, fmt.Errorf("it has more than %d bytes: %w", max, ErrTooLarge)
 		}
 		if errors.Is(err, io.EOF) {

@@ -112,7 +112,8 @@ func (s *setAsideFiles) makePlace(root *os.Root, local string) (at string, err e
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.dir == "" {
-		if s.dir, err = makeDirForOwnFiles(root); err != nil {
+		s.dir, err = makeDirForOwnFiles(root)
+		if err != nil {
 			return "", err
 		}
 	}

@@ -46,7 +46,8 @@ func (s *localGroups) openCandidateFiles(size int64) ([]*os.File, error) {
 		}
 	}
 	addVersion := func(f *os.File, _ fs.FileInfo, err error) {
-		if add(f, nil, err); err != nil || s.old != nil {
+		add(f, nil, err)
+		if err != nil || s.old != nil {
 			return
 		}
 		if info, err := f.Stat(); err == nil && info.Size() > 0 {

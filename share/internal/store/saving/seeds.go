@@ -119,7 +119,8 @@ func (s *Seeds) indexDirs(ctx context.Context) error {
 				if err != nil || !d.Type().IsRegular() {
 					return nil
 				}
-				if files++; files > seedFilesMax {
+				files++
+				if files > seedFilesMax {
 					return fs.SkipAll
 				}
 				if info, err := d.Info(); err == nil && info.Size() > 0 {

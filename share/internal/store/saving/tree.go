@@ -288,7 +288,8 @@ func (t *Tree) newFile(root *os.Root, e names.Entry, local string) *File {
 // noteRenamedEntry counts an entry whose name on this disk differs from the name in the listing. It tells the user
 // about the first one.
 func (t *Tree) noteRenamedEntry(p names.Path, local string) {
-	if t.renamed++; t.renamed == 1 && t.store == nil {
+	t.renamed++
+	if t.renamed == 1 && t.store == nil {
 		t.job.Note("this disk does not support some of its names: for example, %s was saved as %s", names.Escape(string(p)), names.Escape(local))
 	}
 }

@@ -117,7 +117,8 @@ func (l *bookLine) parseText() {
 		return
 	}
 	var err error
-	if l.entry, err = parseBookEntry(text); err != nil {
+	l.entry, err = parseBookEntry(text)
+	if err != nil {
 		l.entry, l.problem = nil, err.Error()
 	}
 }
@@ -133,7 +134,8 @@ func (l *bookLine) parseBlockEntry(rest string) {
 	b := report.Blocked{}
 	who := strings.Trim(words[0], "\"',;“”")
 	var err error
-	if b.ID, err = content.Parse(who); err != nil || b.ID.IsZero() {
+	b.ID, err = content.Parse(who)
+	if err != nil || b.ID.IsZero() {
 		b.ID = content.ID{}
 		b.Peer, err = names.ParsePeerID(who)
 	}

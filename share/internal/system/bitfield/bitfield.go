@@ -66,7 +66,8 @@ func Next(i, end int64, within *Bitfield, not ...*Bitfield) int64 {
 		for _, n := range not {
 			word &^= n.words[i/64]
 		}
-		if word >>= i % 64; word != 0 {
+		word >>= i % 64
+		if word != 0 {
 			return min(i+int64(bits.TrailingZeros64(word)), end)
 		}
 		i = (i/64 + 1) * 64

@@ -172,7 +172,8 @@ func findBelow(dir, target string) (local string, found bool) {
 	}
 	dir = ResolveExistingLinks(dir)
 	entry := filepath.Join(ResolveExistingLinks(filepath.Dir(target)), filepath.Base(target))
-	if local, found = cutParent(entry, dir); found {
+	local, found = cutParent(entry, dir)
+	if found {
 		return local, true
 	}
 	return cutParent(ResolveExistingLinks(target), dir)

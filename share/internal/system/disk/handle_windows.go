@@ -26,7 +26,8 @@ var reOpenFile = windows.NewLazySystemDLL("kernel32.dll").NewProc("ReOpenFile")
 func reopen(f *os.File, access, share uint32) (again windows.Handle, err error) {
 	err = withHandle(f, func(h windows.Handle) error {
 		result, _, err := reOpenFile.Call(uintptr(h), uintptr(access), uintptr(share), windows.FILE_FLAG_BACKUP_SEMANTICS)
-		if again = windows.Handle(result); again == windows.InvalidHandle {
+		again = windows.Handle(result)
+		if again == windows.InvalidHandle {
 			return err
 		}
 		return nil
@@ -62,7 +63,8 @@ func changeAttributes(f *os.File, set, unset uint32) error {
 		return err
 	}
 	defer windows.CloseHandle(h)
-	if info.Attributes &^= windows.FILE_ATTRIBUTE_NORMAL; info.Attributes == 0 {
+	info.Attributes &^= windows.FILE_ATTRIBUTE_NORMAL
+	if info.Attributes == 0 {
 		info.Attributes = windows.FILE_ATTRIBUTE_NORMAL // stands for none, and is only valid alone
 	}
 	return windows.SetFileInformationByHandle(h, windows.FileBasicInfo, (*byte)(unsafe.Pointer(&info)), uint32(unsafe.Sizeof(info)))

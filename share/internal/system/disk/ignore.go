@@ -313,8 +313,11 @@ func (x *PatternIndex) Add(prefix, suffix string, at int) {
 	if len(suffix) > len(prefix) {
 		x.ends[suffix] = append(x.ends[suffix], at)
 		addLength(x.endLengths, suffix[len(suffix)-1], len(suffix))
-	} else if x.starts[prefix] = append(x.starts[prefix], at); prefix != "" {
-		addLength(x.startLengths, prefix[0], len(prefix))
+	} else {
+		x.starts[prefix] = append(x.starts[prefix], at)
+		if prefix != "" {
+			addLength(x.startLengths, prefix[0], len(prefix))
+		}
 	}
 }
 
@@ -326,7 +329,8 @@ func addLength(lengths map[byte][]int, edge byte, n int) {
 
 // FindCandidates yields lists of the patterns that may match text.
 func (x *PatternIndex) FindCandidates(text string, yield func([]int)) {
-	if yield(x.starts[""]); text == "" {
+	yield(x.starts[""])
+	if text == "" {
 		return
 	}
 	key := make([]byte, 0, 256) // on the stack
@@ -355,7 +359,8 @@ func (s *patterns) excludesPath(local string, dir bool) bool {
 		allKeep := true
 		for file := s; file != nil; file = file.beside {
 			last := file.lastMatch(&file.byName, path.Base(rel), dir, -1)
-			if last = file.lastMatch(&file.byPath, rel, dir, last); last < 0 {
+			last = file.lastMatch(&file.byPath, rel, dir, last)
+			if last < 0 {
 				allKeep = false
 			} else if !file.list[last].keep {
 				return true

@@ -74,7 +74,8 @@ func (w *Walker) isExcludedByRealPath(local string, link, dir bool) bool {
 	}
 	for end := 0; end < len(real); end++ {
 		next := strings.IndexByte(real[end:], '/')
-		if end += next; next < 0 {
+		end += next
+		if next < 0 {
 			end = len(real)
 		}
 		ignored, err := w.loadPatternsAlongPath(path.Dir(real[:end]))
@@ -113,7 +114,8 @@ func (w *Walker) loadPatternsAlongPath(dir string) (*patterns, error) {
 	base := ""
 	if dir != "." {
 		var err error
-		if around, err = w.loadPatternsAlongPath(path.Dir(dir)); err != nil {
+		around, err = w.loadPatternsAlongPath(path.Dir(dir))
+		if err != nil {
 			return nil, err
 		}
 		base = dir + "/"

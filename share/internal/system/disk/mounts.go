@@ -105,7 +105,8 @@ func (m *Mounts) rememberMount(at string) {
 func (m *Mounts) readSavedMountPoints() (list []string) {
 	data, _ := os.ReadFile(m.file) // if the file is missing, no mount points are recorded
 	for line := range strings.Lines(string(data)) {
-		if line = strings.TrimRight(line, "\r\n"); line != "" {
+		line = strings.TrimRight(line, "\r\n")
+		if line != "" {
 			list = append(list, line)
 		}
 	}
@@ -222,7 +223,8 @@ func findUnmountedFstabEntry(dir, fstab, mountInfo string) string {
 		if slices.Contains(mounted, at) { // skip mounted disks, because realPath could block forever on a file server that does not answer
 			continue
 		}
-		if at = realPath(at); IsWithin(real, at) && len(at) > len(on) {
+		at = realPath(at)
+		if IsWithin(real, at) && len(at) > len(on) {
 			return at
 		}
 	}

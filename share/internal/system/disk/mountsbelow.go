@@ -32,7 +32,8 @@ func selectBelow(dir string, paths []string) map[string]bool {
 
 // Expect records the mount point at.
 func (m *Mounts) Expect(at string) {
-	if at = realPath(at); !strings.ContainsAny(at, "\r\n") {
+	at = realPath(at)
+	if !strings.ContainsAny(at, "\r\n") {
 		m.rememberMount(at)
 	}
 }

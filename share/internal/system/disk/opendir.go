@@ -23,7 +23,8 @@ func (d *OpenDir) Enter(root *os.Root, local string) (in *os.Root, name string, 
 	if d.path != dir {
 		d.Close()
 	}
-	if d.path = dir; dir == "" {
+	d.path = dir
+	if dir == "" {
 		return root, name, nil
 	}
 	if d.root == nil {

@@ -123,7 +123,8 @@ func parseGlob(glob string) (tokens []token, err error) {
 		case '?':
 			t = token{kind: tokenAny}
 		case '[':
-			if t, n = parseClass(glob[i:]); n < 0 {
+			t, n = parseClass(glob[i:])
+			if n < 0 {
 				return nil, errNoPattern
 			}
 			i += n
@@ -172,7 +173,8 @@ func parseClass(text string) (t token, n int) {
 		to := from
 		if len(rest) > 1 && rest[0] == '-' && rest[1] != ']' {
 			rest = rest[1:]
-			if to, ok = next(); !ok {
+			to, ok = next()
+			if !ok {
 				return t, -1
 			}
 		}

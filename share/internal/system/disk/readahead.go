@@ -61,7 +61,8 @@ func readEarlyInfos(root *os.Root, dir string) (early EarlyInfos) {
 	}
 	entries, err := list.Readdirnames(aheadEntriesMax)
 	early = EarlyInfos{dir: IdentityOf(info), byName: make(map[string]fs.FileInfo, len(entries))}
-	if slices.Sort(entries); err == nil && len(entries) < aheadEntriesMax && showsLaterChanges(filepath.Join(root.Name(), dir), early.dir, start) {
+	slices.Sort(entries)
+	if err == nil && len(entries) < aheadEntriesMax && showsLaterChanges(filepath.Join(root.Name(), dir), early.dir, start) {
 		early.names = slices.Compact(entries)
 	}
 	for _, name := range entries {

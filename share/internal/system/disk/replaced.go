@@ -31,7 +31,8 @@ func ReadProperties(root *os.Root, name string) (*FileProperties, error) {
 	open := func(flag int) (*os.File, error) { return root.OpenFile(name, flag, 0) }
 	if info.Mode()&fs.ModeSymlink != 0 {
 		at := filepath.Join(root.Name(), filepath.FromSlash(name)) // the link may point outside root
-		if info, err = os.Stat(at); errors.Is(err, fs.ErrNotExist) {
+		info, err = os.Stat(at)
+		if errors.Is(err, fs.ErrNotExist) {
 			return nil, nil
 		} else if err != nil {
 			return &FileProperties{mode: 0o600}, nil

@@ -121,7 +121,8 @@ func (r *Rules) addOwnRules(rules *dirRules, dir string) error {
 	if err != nil {
 		return err
 	}
-	if rules.ignored = ignored; r.foldCase {
+	rules.ignored = ignored
+	if r.foldCase {
 		rules.ignored = ignored.ignoringCase()
 	}
 	if r.Foreign == nil {

@@ -150,7 +150,8 @@ func (w *Walker) forEachSharedChild(dir string, ignored *patterns, each func(Wal
 	if dir != "." {
 		base = dir + "/"
 	}
-	if ignored, err = w.loadIgnorePatterns(in, base, names, ignored); err != nil {
+	ignored, err = w.loadIgnorePatterns(in, base, names, ignored)
+	if err != nil {
 		return nil, err
 	}
 	for _, name := range names {

@@ -117,7 +117,8 @@ func (f File) Rewrite(write func(io.Writer) error) (size int64, err error) {
 			return err
 		}
 		defer temp.remove() // after an error
-		if size, err = writeFrom(file, 0, write); err != nil {
+		size, err = writeFrom(file, 0, write)
+		if err != nil {
 			return errors.Join(err, file.Close())
 		}
 		return f.replaceWith(file, temp.Name)

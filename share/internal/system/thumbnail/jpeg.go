@@ -83,7 +83,8 @@ func decodeJPEG(ctx context.Context, file []byte) (image.Image, []byte, error) {
 		if !slices.ContainsFunc(j.components, func(c component) bool { return c.means == nil }) {
 			return j.combineMeans(), j.exif, nil
 		}
-		if header, err = j.readUntilScan(ctx); err != nil {
+		header, err = j.readUntilScan(ctx)
+		if err != nil {
 			return nil, nil, err
 		}
 	}
@@ -176,7 +177,8 @@ func (j *jpegReader) readHuffmanTables(b []byte) (ok bool) {
 		if b[0]&0x10 != 0 {
 			table = &j.ac[b[0]&3]
 		}
-		if b, ok = table.defineCodes(b[1:1+codeBitsMax], b[1+codeBitsMax:]); !ok {
+		b, ok = table.defineCodes(b[1:1+codeBitsMax], b[1+codeBitsMax:])
+		if !ok {
 			return false
 		}
 	}

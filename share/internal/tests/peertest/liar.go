@@ -29,7 +29,8 @@ func NewLiar(t *testing.T, data []byte, lie func(*Liar, uint32, wire.DataRequest
 	t.Helper()
 	l := &Liar{Data: data, Lie: lie}
 	id, o := HashOf(t, data)
-	if l.ID = id; o != nil {
+	l.ID = id
+	if o != nil {
 		l.Outboard = o.Bytes()
 	} else {
 		l.Outboard = id[:]

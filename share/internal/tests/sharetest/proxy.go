@@ -117,7 +117,8 @@ func (p *DelayProxy) carry(from, to net.Conn) {
 	for c := range underWay { // reads to the end, so that the sender never waits
 		time.Sleep(time.Until(c.due)) // the delay of the path
 		if failed == nil {
-			if _, failed = to.Write(c.data); failed != nil {
+			_, failed = to.Write(c.data)
+			if failed != nil {
 				from.Close()
 			}
 			if p.each > 0 {

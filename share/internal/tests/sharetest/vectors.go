@@ -40,7 +40,8 @@ func Vectors(t *testing.T, file string, v any) {
 	}
 	for i, line := range strings.Split(got, "\n") {
 		var before string
-		if before, want, _ = strings.Cut(want, "\n"); before != line {
+		before, want, _ = strings.Cut(want, "\n")
+		if before != line {
 			t.Fatalf("%s: line %d is\n%.500s\nand the code says now\n%.500s\nOther implementations go by the file: only -update it for what is new", path, i+1, before, line)
 		}
 	}

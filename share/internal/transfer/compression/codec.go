@@ -52,7 +52,8 @@ func (e *Encoders) compressInPlace(piece []byte, l level, lengthMax int) (length
 		enc = newEncoder(l)
 	}
 	defer e.idle[l].Put(enc)
-	if enc.out = enc.zstd.EncodeAll(piece, enc.out[:0]); len(enc.out) > lengthMax {
+	enc.out = enc.zstd.EncodeAll(piece, enc.out[:0])
+	if len(enc.out) > lengthMax {
 		return len(piece)
 	}
 	return copy(piece, enc.out)

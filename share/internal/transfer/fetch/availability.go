@@ -53,7 +53,8 @@ func (p *participant) pollGroupsAndPeers(ctx context.Context) {
 		case ctx.Err() != nil:
 			return
 		case errors.Is(err, ErrNotHeld):
-			if empty++; empty > havesRetriesMax {
+			empty++
+			if empty > havesRetriesMax {
 				p.cancel()
 				return
 			}
@@ -73,7 +74,8 @@ func (p *participant) pollGroupsAndPeers(ctx context.Context) {
 			if !p.introducesPeers() {
 				p.fetch.Sources.dialReportedPeers(p.fetch.Dials, h.peers, p.remote)
 			}
-			if wait = havesInterval; h.all && asked > 0 {
+			wait = havesInterval
+			if h.all && asked > 0 {
 				wait = havesIntervalComplete
 			}
 		}
@@ -172,7 +174,8 @@ func (s *havesStream) askAvailableGroups(ctx context.Context, id content.ID, siz
 	ctx, cancel := patience.WithTimeout(ctx, havesTimeout)
 	defer cancel()
 	if s.stream == nil {
-		if s.stream, err = s.engine.node.Open(ctx, s.peer, wire.MetaProtocol, node.OpenOptions{}); err != nil {
+		s.stream, err = s.engine.node.Open(ctx, s.peer, wire.MetaProtocol, node.OpenOptions{})
+		if err != nil {
 			s.stream = nil
 			return h, err
 		}

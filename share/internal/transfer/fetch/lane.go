@@ -140,7 +140,8 @@ func (l *lane) awaitFrame(in *bufio.Reader) error {
 		}
 		now := time.Now()
 		since, owes := l.waitingForAnswerSince()
-		if l.in.until = now.Add(answerStall); owes {
+		l.in.until = now.Add(answerStall)
+		if owes {
 			l.in.until = since.Add(answerStall)
 		}
 		if !l.in.until.After(now) {
@@ -182,7 +183,8 @@ func (l *lane) deliverAndMeasure(h wire.Header, a wire.DataAnswer, began time.Ti
 	arrived := time.Now()
 	if a.Compressed {
 		packed := len(a.Data)
-		if a.Data, err = l.decoder.Expand(a.Data); err != nil {
+		a.Data, err = l.decoder.Expand(a.Data)
+		if err != nil {
 			return fmt.Errorf("%w: %w", wire.ErrMalformed, err)
 		}
 		l.saved.Add(int64(len(a.Data) - packed))
@@ -219,7 +221,8 @@ func (l *lane) deliverFrame(tag uint32, a wire.DataAnswer) error {
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.frames--; q.frames < 0 {
+	q.frames--
+	if q.frames < 0 {
 		return fmt.Errorf("%w: response is too long", wire.ErrMalformed)
 	}
 	if q.dead {

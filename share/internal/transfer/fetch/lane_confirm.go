@@ -64,7 +64,8 @@ func (c *confirmer) takeNotice(h wire.Header) bool {
 		return false
 	}
 	isNotice := (h.Kind == wire.FrameYielding || h.Kind == wire.FrameFullSpeed) && h.Length == 0
-	if c.hasNoticed = isNotice && !c.hasNoticed; c.hasNoticed {
+	c.hasNoticed = isNotice && !c.hasNoticed
+	if c.hasNoticed {
 		c.setYielding(h.Kind == wire.FrameYielding)
 	}
 	return c.hasNoticed

@@ -91,7 +91,8 @@ func (f *Fetch) openWithProof(ctx context.Context) (prover Source, _ *proof, _ e
 				return r.source, r.proof, nil
 			}
 			if errors.As(r.err, new(sizeError)) {
-				if refused = r.err; f.Size >= 0 {
+				refused = r.err
+				if f.Size >= 0 {
 					return nil, nil, r.err // the listing determines the size, so all other sources would lead to the same error
 				}
 			} else if errors.Is(r.err, ErrNotHeld) {
@@ -173,7 +174,8 @@ func (f *Fetch) getProofOfReportedSize(ctx context.Context, s Source) (*proof, e
 	if size != f.Hint {
 		cancel()
 	}
-	if proving.Wait(); p != nil && p.size == size {
+	proving.Wait()
+	if p != nil && p.size == size {
 		return p, nil
 	}
 	return f.proveSize(ctx, s, size)
@@ -208,12 +210,14 @@ func (f *Fetch) proveSize(ctx context.Context, s Source, size int64) (*proof, er
 	sender := s
 	var err error
 	if groups > 1 {
-		if o, err = f.FetchOutboard(ctx, s, size); err != nil {
+		o, err = f.FetchOutboard(ctx, s, size)
+		if err != nil {
 			return nil, err
 		}
 	}
 	if p, ok := f.Sink.(Prover); ok && o != nil {
-		if last, err = p.Proof(ctx, s, size, o); err != nil {
+		last, err = p.Proof(ctx, s, size, o)
+		if err != nil {
 			return nil, sizeError{err}
 		}
 		if last != nil {

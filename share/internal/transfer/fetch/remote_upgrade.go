@@ -84,7 +84,8 @@ func (w *streamOpener) openBestLane(ctx context.Context, o node.OpenOptions) (*l
 		return l, nil
 	}
 	l.close()
-	if s, err = w.node.Open(ctx, w.to, wire.DataProtocol, node.OpenOptions{}); err != nil {
+	s, err = w.node.Open(ctx, w.to, wire.DataProtocol, node.OpenOptions{})
+	if err != nil {
 		return nil, fmt.Errorf("%w, which it does not accept for file data: %w", node.ErrRelayOnly, err)
 	}
 	return w.startLane(w.paced(node.StreamOf(s))), nil

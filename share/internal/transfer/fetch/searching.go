@@ -100,7 +100,8 @@ func AskAndCallRoll(ctx context.Context, n *node.Node, keys []mh.Multihash, ask 
 		defer asked()
 		ask()
 	})
-	if <-waiting.Done(); hasResult() {
+	<-waiting.Done()
+	if hasResult() {
 		return node.Absent{}
 	}
 	absent := CallRoll(ctx, n, keys, late)

@@ -472,7 +472,8 @@ func (q *smallQueue) assignFiles(s Source, n int, idle bool) []*SmallFile {
 
 // requeueFailed returns a file to the queue if no other source may still send it.
 func (q *smallQueue) requeueFailed(f *SmallFile) {
-	if f.pending--; f.pending == 0 && !f.done {
+	f.pending--
+	if f.pending == 0 && !f.done {
 		q.waiting = append(q.waiting, f)
 	}
 }

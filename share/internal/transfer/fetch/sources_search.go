@@ -137,7 +137,8 @@ func (ss *SourceSet) dropImplausibleAddrs(peers []peer.AddrInfo, by *Remote) {
 // dialReportedPeers dials the peers that a source reported, after dropImplausibleAddrs has checked them.
 func (ss *SourceSet) dialReportedPeers(ctx context.Context, peers []peer.AddrInfo, by *Remote) {
 	for _, p := range peers {
-		if p.Addrs = ss.admitReportedPeer(by.id, p); len(p.Addrs) > 0 {
+		p.Addrs = ss.admitReportedPeer(by.id, p)
+		if len(p.Addrs) > 0 {
 			ss.TryPeer(ctx, p)
 		}
 	}

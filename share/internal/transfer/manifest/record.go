@@ -85,7 +85,8 @@ func parseKey(key string) (publisher peer.ID, digest [sha256.Size]byte, err erro
 	if !ok || !ok2 || len(hexDigest) != 2*sha256.Size {
 		return "", digest, fmt.Errorf("%w: malformed key", errBadRecord)
 	}
-	if publisher, err = names.DecodePeerID(who); err != nil {
+	publisher, err = names.DecodePeerID(who)
+	if err != nil {
 		return "", digest, fmt.Errorf("%w: no device ID in the key", errBadRecord)
 	}
 	if _, err := hex.Decode(digest[:], []byte(hexDigest)); err != nil || Key(publisher, digest) != key {

@@ -239,7 +239,8 @@ func (s *search) saveIfValid(g Group) (saved bool) {
 	if s.saveErr != nil || s.Outboard.VerifyGroup(g.Index, g.Data) != nil {
 		return false
 	}
-	if s.saveErr = s.save(g); s.saveErr != nil {
+	s.saveErr = s.save(g)
+	if s.saveErr != nil {
 		return false
 	}
 	s.have.Set(g.Index)
@@ -254,7 +255,8 @@ func (s *search) saveIfValid(g Group) (saved bool) {
 func (s *search) assembleGroups(ctx context.Context, groups []int64) (assembled int, err error) {
 	var plans []*plan
 	if len(groups) > 0 && s.afford(ctx, recipeUnits*int64(len(groups))) {
-		if plans, err = s.exchange.getRecipes(ctx, groups); err != nil {
+		plans, err = s.exchange.getRecipes(ctx, groups)
+		if err != nil {
 			return 0, err
 		}
 	}
@@ -347,7 +349,8 @@ func (s *search) assembleGroup(p *plan, downloaded []byte) error {
 		return s.saveErr
 	}
 	s.Sources.ReportFalseRecipe(s.exchange.peer, s.ID, fmt.Sprintf("chunk group %d does not match", p.group))
-	if s.falseGroups++; s.falseGroups == falseGroupsMax {
+	s.falseGroups++
+	if s.falseGroups == falseGroupsMax {
 		return errFalseRecipes
 	}
 	return nil

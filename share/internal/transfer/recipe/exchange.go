@@ -30,7 +30,8 @@ func (x *exchange) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if x.stream, err = x.peer.OpenRecipeStream(ctx); err != nil {
+	x.stream, err = x.peer.OpenRecipeStream(ctx)
+	if err != nil {
 		release()
 		return err
 	}
@@ -85,7 +86,8 @@ func (x *exchange) getRanges(ctx context.Context, plans []*plan, fn func(p *plan
 		var missing []byte
 		var err error
 		if p.missing > 0 {
-			if missing, err = x.readAnswer(p.group, p.missing); err != nil {
+			missing, err = x.readAnswer(p.group, p.missing)
+			if err != nil {
 				return err
 			}
 		}

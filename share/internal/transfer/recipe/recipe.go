@@ -53,7 +53,8 @@ func findCut(data []byte) int {
 		hash = hash<<1 + gear[b]
 	}
 	for i, b := range data[chunkMin-1:] {
-		if hash = hash<<1 + gear[b]; hash < 1<<(64-cutBits) {
+		hash = hash<<1 + gear[b]
+		if hash < 1<<(64-cutBits) {
 			return chunkMin + i
 		}
 	}

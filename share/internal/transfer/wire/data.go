@@ -90,7 +90,8 @@ func ReadHeader(r io.Reader, max int) (Header, error) {
 
 // ReadFrame reads a frame whose payload fits into buf. The returned payload is part of buf.
 func ReadFrame(r io.Reader, buf []byte) (h Header, payload []byte, err error) {
-	if h, err = ReadHeader(r, len(buf)); err != nil {
+	h, err = ReadHeader(r, len(buf))
+	if err != nil {
 		return h, nil, err
 	}
 	payload = buf[:h.Length]
@@ -158,7 +159,8 @@ func (q DataRequest) Append(b []byte, tag uint32) []byte {
 // inside the content.
 func DecodeDataRequest(kind FrameType, p []byte) (DataRequest, error) {
 	q := DataRequest{Kind: kind}
-	if q.PassedOn = kind&framePassedOn != 0 && kind != FrameCancel|framePassedOn; q.PassedOn {
+	q.PassedOn = kind&framePassedOn != 0 && kind != FrameCancel|framePassedOn
+	if q.PassedOn {
 		kind &^= framePassedOn
 		q.Kind = kind
 	}
@@ -179,7 +181,8 @@ func DecodeDataRequest(kind FrameType, p []byte) (DataRequest, error) {
 	}
 	countMax := int64(SpanCountMax)
 	if kind == FrameOutboard {
-		if q.Level = p[0]; q.Level > 1 {
+		q.Level = p[0]
+		if q.Level > 1 {
 			return q, fmt.Errorf("%w: outboard level %d", ErrMalformed, q.Level)
 		}
 		p, countMax = p[1:], OutboardCountMax

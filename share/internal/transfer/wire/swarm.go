@@ -129,7 +129,8 @@ func readSwarmMessage(r *bufio.Reader) (SwarmMessage, error) {
 		return m, err
 	}
 	m.Count = 0
-	if m.Peer, err = peer.IDFromBytes(id); err != nil {
+	m.Peer, err = peer.IDFromBytes(id)
+	if err != nil {
 		return m, fmt.Errorf("%w: invalid peer ID", ErrMalformed)
 	}
 	return m, nil

@@ -94,7 +94,8 @@ func readBitmap(data []byte, n int) (bits []bool, rest []byte) {
 			count, literals = 64*(word>>1&0xffffffff), word>>33
 		}
 		for ; count > 0 && at < uint64(n); count, at = count-1, at+1 {
-			if bits[at] = word&1 != 0; isLiteral {
+			bits[at] = word&1 != 0
+			if isLiteral {
 				word >>= 1
 			}
 		}
@@ -170,7 +171,8 @@ func (r *indexReader) readEntry() entry {
 		r.failed = true
 		return entry{}
 	}
-	if r.path = append(r.path[:kept], rest[:len(rest)-1]...); r.version < 4 {
+	r.path = append(r.path[:kept], rest[:len(rest)-1]...)
+	if r.version < 4 {
 		r.readBytes(7 - (length+len(r.path))%8) // padding
 	}
 	return entry{digestBytes(r.path), digestBytes(fixed[modeAt:modeAt+4], fixed[statBytes:len(fixed)-2], []byte{byte(flags >> 8 & stageMask)}, more)}
@@ -180,7 +182,8 @@ func (r *indexReader) readEntry() entry {
 func (r *indexReader) readNumber() int {
 	for n := 0; n <= pathBytesMax; n = (n + 1) << 7 {
 		b := r.readBytes(1)[0]
-		if n |= int(b & 0x7f); b&0x80 == 0 {
+		n |= int(b & 0x7f)
+		if b&0x80 == 0 {
 			return n
 		}
 	}

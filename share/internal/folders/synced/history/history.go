@@ -88,7 +88,8 @@ func (l *Log) loadIfNeeded() error {
 	}
 	l.steps, l.open = stepList{}, map[author]*openStep{}
 	var err error
-	if l.head, l.size, err = l.readFile(l.steps.addChange); err == nil {
+	l.head, l.size, err = l.readFile(l.steps.addChange)
+	if err == nil {
 		return nil
 	}
 	l.head, l.size, l.steps = head{}, 0, stepList{}

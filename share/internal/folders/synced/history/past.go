@@ -62,7 +62,8 @@ func (l *Log) AtTime(at time.Time, scope names.Path) (Past, error) {
 	defer l.mu.Unlock()
 	past, position, boundary := Past{}, 0, 0
 	if _, _, err := l.readFile(func(c Change, _ []byte) {
-		if position++; c.At.Before(at) {
+		position++
+		if c.At.Before(at) {
 			boundary = position
 			clear(past)
 		} else if c.isAbout(scope) {

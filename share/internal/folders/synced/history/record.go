@@ -111,7 +111,8 @@ func describeChanges(s *state.Folder, replaced []state.Replaced, self string) it
 		for _, r := range replaced {
 			c := Change{Path: r.Path, Was: r.Was, Now: state.FileOf(s.Get(r.Path)), From: movedFrom[r.Path], To: movedTo[r.Path]}
 			c.NotBefore = findEarliest(s, r, c.From)
-			if c.author = findAuthor(cmp.Or(c.From, c.Path)); c.By == "" && c.Now.ID == index.Dir {
+			c.author = findAuthor(cmp.Or(c.From, c.Path))
+			if c.By == "" && c.Now.ID == index.Dir {
 				c.author = first
 			}
 			if !yield(c) {

@@ -30,7 +30,8 @@ func (l *Log) List(scope names.Path) (report.SyncHistory, error) {
 	h := report.SyncHistory{Since: l.head.Since, Steps: []report.SyncStep{}}
 	for _, s := range slices.Backward(steps.listOldestFirst()) {
 		shown := s.SyncStep
-		if shown.First = slices.Clone(shown.First); shown.Within == "." {
+		shown.First = slices.Clone(shown.First)
+		if shown.Within == "." {
 			shown.Within = ""
 		}
 		h.Steps = append(h.Steps, shown)
@@ -55,7 +56,8 @@ func (c Change) isAbout(scope names.Path) bool {
 func (c Change) Describe() report.SyncChange {
 	d := report.SyncChange{Path: c.Path, To: c.To}
 	had, has := index.IsFile(c.Was.ID), index.IsFile(c.Now.ID)
-	switch d.IsDir = !had && !has; {
+	d.IsDir = !had && !has
+	switch {
 	case c.To != "":
 		d.Kind = "renamed"
 	case had && has:

@@ -42,7 +42,8 @@ func (x *Index) NewsPartFor(known Known, digest uint64, got Known, limit int) Ne
 		got = known
 	}
 	for first, paths := range x.listGroupsBeyond(got) {
-		if n.More = n.Versions.Len() >= limit; n.More {
+		n.More = n.Versions.Len() >= limit
+		if n.More {
 			break
 		}
 		for _, p := range paths {

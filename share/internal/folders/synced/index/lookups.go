@@ -52,7 +52,8 @@ func (x *Index) updateLookups(p names.Path, was, now Version) {
 	if original := findOriginal(p); original != p {
 		x.updateCopies(p, original, now.ID)
 	}
-	if delete(x.givenUp, p); now.GivenUp || !now.Lacks.IsZero() {
+	delete(x.givenUp, p)
+	if now.GivenUp || !now.Lacks.IsZero() {
 		x.givenUp[p] = true
 	}
 	if was.ID == Dir && now.ID != Dir {
@@ -82,9 +83,11 @@ func (x *Index) joinStampGroup(p names.Path, s Stamp) {
 func (x *Index) leaveStampGroup(s Stamp) {
 	groups := x.byStamp[s.Run]
 	g := groups[s.Number/stampGroupLen]
-	switch g.count--; {
+	g.count--
+	switch {
 	case g.count == 0:
-		if delete(groups, s.Number/stampGroupLen); len(groups) == 0 {
+		delete(groups, s.Number/stampGroupLen)
+		if len(groups) == 0 {
 			delete(x.byStamp, s.Run)
 		}
 	case len(g.paths) > 2*g.count:
@@ -97,7 +100,8 @@ func (x *Index) leaveStampGroup(s Stamp) {
 func (x *Index) updateCopies(p, original names.Path, now content.ID) {
 	if was, isCopy := x.copies[p]; isCopy {
 		kind := copyKind{original, was}
-		if x.copyCounts[kind]--; x.copyCounts[kind] == 0 {
+		x.copyCounts[kind]--
+		if x.copyCounts[kind] == 0 {
 			delete(x.copyCounts, kind)
 		}
 		delete(x.copies, p)

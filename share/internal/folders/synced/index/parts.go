@@ -49,7 +49,8 @@ func (ps *Parts) Add(known Known, part News) (News, error) {
 		got.Add(v.Stamp)
 		versions.Set(p, v)
 	}
-	if part.Versions = versions; !part.More {
+	part.Versions = versions
+	if !part.More {
 		return part, nil
 	}
 	if !advanced {

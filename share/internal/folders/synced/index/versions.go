@@ -67,7 +67,8 @@ func (vs *Versions) Set(p names.Path, v Version) {
 		by, vs.devices = len(vs.devices), append(vs.devices, v.By)
 	}
 	u := usualFields{stamp: v.Stamp, id: v.ID, was: v.Was, size: v.Size, time: v.Time, mode: v.Mode, by: uint8(max(by, 0))}
-	if u.rare = vs.unpack(p, u) != v; u.rare {
+	u.rare = vs.unpack(p, u) != v
+	if u.rare {
 		vs.rare[p] = v
 	} else {
 		delete(vs.rare, p)

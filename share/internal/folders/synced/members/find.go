@@ -16,7 +16,8 @@ func FindDevice(folder report.Synced, which string) (report.SyncedDevice, error)
 	var found []report.SyncedDevice
 	var all []string
 	for _, d := range folder.Devices {
-		if all = append(all, fmt.Sprintf("%s (%s)", d.Name, d.Peer)); strings.EqualFold(d.Name, which) || d.Peer.String() == which {
+		all = append(all, fmt.Sprintf("%s (%s)", d.Name, d.Peer))
+		if strings.EqualFold(d.Name, which) || d.Peer.String() == which {
 			found = append(found, d)
 		}
 	}

@@ -124,7 +124,8 @@ func (m Set) AddChanges(envelopes ...node.Envelope) (more Set, err error) {
 		default:
 			note(c)
 			more.Changes = append(more.Changes, c)
-			if more.Signed[e.Sender]++; c.Add != "" && !more.HasEverAdded(c.Add) {
+			more.Signed[e.Sender]++
+			if c.Add != "" && !more.HasEverAdded(c.Add) {
 				more.Signed[c.Add] = 0
 			}
 		}

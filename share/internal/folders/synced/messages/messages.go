@@ -260,7 +260,8 @@ func (c *Conn) ReadLine() (l Line, err error) {
 		}
 	}
 	text, err := wire.ReadLine(c.in)
-	if c.read += int64(len(text)); c.read > answerBytesMax || (c.read > helloBytesMax && !c.Admitted && !c.Familiar) {
+	c.read += int64(len(text))
+	if c.read > answerBytesMax || (c.read > helloBytesMax && !c.Admitted && !c.Familiar) {
 		return l, ErrMalformed
 	}
 	if err != nil {

@@ -16,7 +16,8 @@ func decodePlainLine(text []byte) (l Line, ok bool) {
 	r := plainjson.NewReader(text)
 	r.Expect("{")
 	p, v := r.ReadText("path"), r.ReadVersion()
-	if r.Expect("}"); !r.IsDone() || v == (index.Version{}) {
+	r.Expect("}")
+	if !r.IsDone() || v == (index.Version{}) {
 		return l, false
 	}
 	return Line{Path: names.Path(p), Version: &v}, true

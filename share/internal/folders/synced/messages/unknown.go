@@ -70,7 +70,8 @@ func splitObject(object []byte) iter.Seq2[[]byte, []byte] {
 					}
 				}
 			case c == '{' || c == '[':
-				if depth++; depth == 1 {
+				depth++
+				if depth == 1 {
 					start = i + 1
 				}
 			case depth > 1 && (c == '}' || c == ']'):
@@ -79,7 +80,8 @@ func splitObject(object []byte) iter.Seq2[[]byte, []byte] {
 				colon = i
 			case depth == 1 && colon > start && (c == ',' || c == '}'):
 				name := bytes.TrimSpace(object[start:colon])
-				if start = i + 1; !yield(name[1:len(name)-1], bytes.TrimSpace(object[colon+1:i])) {
+				start = i + 1
+				if !yield(name[1:len(name)-1], bytes.TrimSpace(object[colon+1:i])) {
 					return
 				}
 			}

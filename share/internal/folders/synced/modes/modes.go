@@ -32,7 +32,8 @@ func WithRightToRun(taken fs.FileMode, isDir bool) fs.FileMode {
 // SetExecutable makes a mode executable for its owner and for all who may read it, or for nobody. It changes nothing if the
 // owner's bit is right already.
 func SetExecutable(mode fs.FileMode, executable bool) fs.FileMode {
-	switch mode = mode.Perm(); {
+	mode = mode.Perm()
+	switch {
 	case executable == (mode&0o100 != 0):
 		return mode
 	case executable:

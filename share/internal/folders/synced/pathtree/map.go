@@ -75,7 +75,8 @@ func (m *Map[V]) remove(n number) {
 		return
 	}
 	b.values[n%blockLen] = zero
-	if b.len--; b.len == 0 {
+	b.len--
+	if b.len == 0 {
 		b.values = nil
 	}
 	m.len--
@@ -95,7 +96,8 @@ func (m *Map[V]) Clear() {
 func (m *Map[V]) All() iter.Seq2[names.Path, V] {
 	return func(yield func(names.Path, V) bool) {
 		for n := range m.listNumbers {
-			if Visits.Add(1); !yield(m.tree.node(n).path, m.blocks[n/blockLen].values[n%blockLen]) {
+			Visits.Add(1)
+			if !yield(m.tree.node(n).path, m.blocks[n/blockLen].values[n%blockLen]) {
 				return
 			}
 		}

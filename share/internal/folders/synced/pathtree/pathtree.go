@@ -52,7 +52,8 @@ var Visits atomic.Int64
 // findNumber first tries the path of the last call and the one after it, because most callers ask several Maps about one path, and
 // visit the paths in the order in which they were added. In a large Go map, each lookup would wait for the main memory.
 func (t *Tree) findNumber(p names.Path) (n number, known bool) {
-	switch n = number(t.recent.Load()); {
+	n = number(t.recent.Load())
+	switch {
 	case p == "": // the path of unused nodes
 		return 0, false
 	case t.node(n).path == p:
@@ -78,10 +79,14 @@ func (t *Tree) addPath(p names.Path) number {
 	if slash := strings.LastIndexByte(string(p), '/'); slash >= 0 {
 		parent = t.addPath(p[:slash])
 	}
-	if n = t.free; n != 0 {
+	n = t.free
+	if n != 0 {
 		t.free = t.node(n).next
-	} else if n, t.end = t.end, t.end+1; n%blockLen == 0 {
-		t.blocks = append(t.blocks, new([blockLen]node))
+	} else {
+		n, t.end = t.end, t.end+1
+		if n%blockLen == 0 {
+			t.blocks = append(t.blocks, new([blockLen]node))
+		}
 	}
 	next := t.node(parent).child
 	if next != 0 {
@@ -116,7 +121,8 @@ func (t *Tree) Children(dir names.Path) iter.Seq[names.Path] {
 			return
 		}
 		for n := t.node(parent).child; n != 0; n = t.node(n).next {
-			if Visits.Add(1); !yield(t.node(n).path) {
+			Visits.Add(1)
+			if !yield(t.node(n).path) {
 				return
 			}
 		}
@@ -134,7 +140,8 @@ func (t *Tree) Below(dir names.Path) iter.Seq[names.Path] {
 
 func (t *Tree) yieldBelow(dir number, yield func(names.Path) bool) (more bool) {
 	for n := t.node(dir).child; n != 0; n = t.node(n).next {
-		if Visits.Add(1); !yield(t.node(n).path) || !t.yieldBelow(n, yield) {
+		Visits.Add(1)
+		if !yield(t.node(n).path) || !t.yieldBelow(n, yield) {
 			return false
 		}
 	}

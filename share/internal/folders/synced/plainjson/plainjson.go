@@ -122,7 +122,8 @@ func (r *Reader) ReadID(name string) (id content.ID) {
 	if !r.SkipName(name) {
 		return id
 	}
-	if r.Expect(idStart); len(r.line)-r.at < 2*len(id) {
+	r.Expect(idStart)
+	if len(r.line)-r.at < 2*len(id) {
 		r.failed = true
 		return id
 	}

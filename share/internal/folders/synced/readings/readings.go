@@ -101,7 +101,8 @@ func (q *Queue) Take(local string, now disk.Identity) (file catalog.HashedFile, 
 	if !f.done && (f.started || f.Found == now) {
 		return file, true, ErrReading
 	}
-	if delete(q.byLocal, local); !f.done {
+	delete(q.byLocal, local)
+	if !f.done {
 		return file, false, nil
 	}
 	return *f.Hashed, f.Found == now, f.Err
@@ -114,7 +115,8 @@ func (q *Queue) Forget(scope, awaited map[string]bool) {
 	defer q.mu.Unlock()
 	hasDir := false
 	for local := range scope {
-		if hasDir = hasDir || q.dirs[local]; !awaited[local] {
+		hasDir = hasDir || q.dirs[local]
+		if !awaited[local] {
 			delete(q.byLocal, local)
 		}
 	}
@@ -160,7 +162,8 @@ func (q *Queue) BeginReader(largeBytes int64) []*File {
 		return nil
 	}
 	files := slices.DeleteFunc(q.waiting, func(f *File) bool { return q.byLocal[f.Local] != f })
-	if q.waiting = nil; len(files) == 0 {
+	q.waiting = nil
+	if len(files) == 0 {
 		return nil
 	}
 	for _, f := range files {

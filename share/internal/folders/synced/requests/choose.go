@@ -43,7 +43,8 @@ func ListEntries(h synced.Handle) (list []report.SyncEntry, err error) {
 	list = []report.SyncEntry{}
 	unread := h.Read(func(s *state.Folder) {
 		var top names.Path
-		if top, err = findExisting(s, h.Dir, h.Local); index.IsFile(s.Get(top).ID) {
+		top, err = findExisting(s, h.Dir, h.Local)
+		if index.IsFile(s.Get(top).ID) {
 			list = append(list, describeEntry(s, top))
 		}
 		for p := range s.Tree().Children(top) {
@@ -66,7 +67,8 @@ func describeEntry(s *state.Folder, top names.Path) report.SyncEntry {
 			e.Chosen = "some"
 		}
 		if index.IsFile(v.ID) {
-			if e.Files, e.Size = e.Files+1, e.Size+v.Size; !s.Here.Get(p).ID.IsZero() {
+			e.Files, e.Size = e.Files+1, e.Size+v.Size
+			if !s.Here.Get(p).ID.IsZero() {
 				e.Here++
 			}
 		}

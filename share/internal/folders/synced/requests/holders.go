@@ -123,7 +123,8 @@ func askWhichArePresent(ctx context.Context, h synced.Handle, device peer.ID, id
 		var had, hidden []content.ID
 		err := messages.ErrBusy
 		for range retry.Attempts(ctx, retry.Plan{Min: time.Second / 4, Max: time.Second, Tries: askTries}) {
-			if had, hidden, err = h.AskWhichArePresent(ctx, device, batch); !errors.Is(err, messages.ErrBusy) {
+			had, hidden, err = h.AskWhichArePresent(ctx, device, batch)
+			if !errors.Is(err, messages.ErrBusy) {
 				break
 			}
 		}

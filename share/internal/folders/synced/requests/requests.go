@@ -134,7 +134,8 @@ func (r *request) awaitChanges(ctx context.Context, detached bool) error {
 		}
 	}
 	for p, c := range pending {
-		if delete(r.changes, p); !c.Describe().IsDir {
+		delete(r.changes, p)
+		if !c.Describe().IsDir {
 			r.result.Waiting++
 		}
 	}
@@ -201,7 +202,8 @@ func (r *request) summarize() report.SyncResult {
 func newVersion(e synced.Editor, c history.Change, cause string) index.Version {
 	current := e.State.Get(c.Path)
 	v := e.NewDeletion(current.ID)
-	if v.Cause = cause; c.Now.ID.IsZero() {
+	v.Cause = cause
+	if c.Now.ID.IsZero() {
 		v.Mode, v.Next = current.Mode, c.To
 		return v
 	}

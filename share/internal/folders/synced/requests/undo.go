@@ -67,12 +67,14 @@ func Undo(ctx context.Context, h synced.Handle, o UndoOptions) (report.SyncResul
 			return err
 		}
 		r.result.Through = h.History.EndSteps()
-		if r.planUndo(e, past, scope, o); o.DryRun || len(r.changes) == 0 {
+		r.planUndo(e, past, scope, o)
+		if o.DryRun || len(r.changes) == 0 {
 			return nil
 		}
 		return r.enterUndo(e)
 	})
-	if r.result.Planned = o.DryRun; err == nil && !o.DryRun {
+	r.result.Planned = o.DryRun
+	if err == nil && !o.DryRun {
 		err = r.awaitChanges(ctx, o.Detached)
 	}
 	if err == nil && !o.Detached {
@@ -159,7 +161,8 @@ func (r *request) skipBlocked(s *state.Folder, scope names.Path) {
 	for _, p := range slices.Backward(paths) {
 		for child := range s.Tree().Children(p) {
 			if c := r.changes[p]; c.Was.ID == index.Dir && !after(child).IsZero() {
-				if delete(r.changes, p); !c.Now.ID.IsZero() {
+				delete(r.changes, p)
+				if !c.Now.ID.IsZero() {
 					r.skipFile(p, errPlaceTaken)
 				}
 			}

@@ -57,7 +57,8 @@ func findVersions(ctx context.Context, h synced.Handle, p names.Path) (versions 
 	confirmed, allAnswered := confirmVersions(ctx, h, life)
 	var current content.ID
 	h.Read(func(s *state.Folder) { // after an error, no version is the current one
-		if current = s.Get(p).ID; index.IsFile(current) {
+		current = s.Get(p).ID
+		if index.IsFile(current) {
 			life.Versions[current] = cmp.Or(life.Versions[current], state.FileOf(s.Get(p)))
 			confirmed[current] = true
 		}
@@ -142,7 +143,8 @@ func chooseNearest(versions []fileVersion, saved int64) (nearest fileVersion, fo
 		if !v.confirmed {
 			continue
 		}
-		if nearest, found = v, true; v.Time <= saved {
+		nearest, found = v, true
+		if v.Time <= saved {
 			break
 		}
 	}

@@ -20,7 +20,8 @@ func (s *Folder) CompareWithCatalog(c *catalog.Catalog, key catalog.Key, dir str
 		recorded := false
 		for _, p := range s.findByLocalPath(filepath.ToSlash(local)) {
 			here := s.Here.Get(p)
-			if recorded = recorded || (inside && here != (LocalFile{})); inside && index.IsFile(here.ID) && here.ID == file.ID {
+			recorded = recorded || (inside && here != (LocalFile{}))
+			if inside && index.IsFile(here.ID) && here.ID == file.ID {
 				shared++
 			}
 		}

@@ -78,7 +78,8 @@ func (s *Folder) countAway(p names.Path, v index.Version, sign int64) {
 		return
 	}
 	s.AwayFiles, s.AwaySize = s.AwayFiles+sign, s.AwaySize+sign*v.Size
-	if delete(s.UndoneAway, p); sign > 0 && v.Cause == index.ByUndo {
+	delete(s.UndoneAway, p)
+	if sign > 0 && v.Cause == index.ByUndo {
 		s.UndoneAway[p] = true
 	}
 }
@@ -92,7 +93,8 @@ func (s *Folder) Choose(p names.Path, c Choice) {
 	if c == Partly && index.IsFile(s.Get(p).ID) {
 		c = Wanted
 	}
-	if s.setChoice(p, c); c == Away {
+	s.setChoice(p, c)
+	if c == Away {
 		return
 	}
 	for _, rules := range s.IgnoreFiles[p] {

@@ -57,7 +57,8 @@ func packLocalFile(f LocalFile) usualFields {
 
 func (l *LocalFiles) set(p names.Path, f LocalFile) {
 	u := packLocalFile(f)
-	if u.rare = u.unpack() != f; u.rare {
+	u.rare = u.unpack() != f
+	if u.rare {
 		l.rare[p] = f
 	} else {
 		delete(l.rare, p)

@@ -115,7 +115,8 @@ func (j *Journal) ReadMark(root *os.Root, folder string) JournalMark {
 // used. In the last case it sets j.Fault.
 func (j *Journal) CheckFile(root *os.Root, folder string) (committed int64) {
 	head, _, err := j.ReadHead(root)
-	switch j.Fault = nil; {
+	j.Fault = nil
+	switch {
 	case err != nil:
 	case head.V > journalVersion:
 		j.Fault = ErrTooNew
@@ -178,7 +179,8 @@ func (j *Journal) LoadState(root *os.Root, folder string) *Folder {
 		defer close(batches)
 		var batch, applied []JournalLine
 		usable = j.readCommitted(root, folder, func(l JournalLine) {
-			if batch = append(batch, l); len(batch) == batchLen {
+			batch = append(batch, l)
+			if len(batch) == batchLen {
 				batches <- batch
 				batch, applied = applied[:0], batch
 			}
@@ -205,7 +207,8 @@ func (j *Journal) LoadStateBeside(root *os.Root, folder string, other *Journal, 
 	checked, mark := *other, other.ReadMark(otherRoot, folder)
 	checking.Go(func() { committed = checked.CheckFile(otherRoot, folder) })
 	s := j.LoadState(root, folder)
-	if checking.Wait(); s != nil {
+	checking.Wait()
+	if s != nil {
 		*other = checked
 		other.resumeIfEqual(otherRoot, folder, s, j, mark, committed)
 	}
@@ -272,7 +275,8 @@ func (j *Journal) readCommitted(root *os.Root, folder string, apply func(Journal
 }
 
 func decodeJournalLine(text []byte) (l JournalLine, valid bool) {
-	if l, valid = decodePlainLine(text); !valid {
+	l, valid = decodePlainLine(text)
+	if !valid {
 		l, valid = decodeAnyLine(text)
 	}
 	return l, valid && (l.Path == "" || isValidJournalLine(l))
@@ -358,7 +362,8 @@ func (j *Journal) StoreState(root *os.Root, folder string, s *Folder) error {
 		if err == nil {
 			return nil
 		}
-		if j.Failed = time.Now(); !j.Current {
+		j.Failed = time.Now()
+		if !j.Current {
 			return err
 		}
 	}

@@ -17,7 +17,8 @@ type BegunNews struct {
 // AddPart is index.Parts.Add with a limit, and with the errors of the protocol.
 func (b *BegunNews) AddPart(known index.Known, part index.News) (index.News, error) {
 	news, err := b.Add(known, part)
-	switch b.Added = time.Now(); {
+	b.Added = time.Now()
+	switch {
 	case err == index.ErrPartsOutdated:
 		return news, messages.ErrBusy
 	case err != nil || max(b.Len(), news.Versions.Len()) > messages.VersionsMax:

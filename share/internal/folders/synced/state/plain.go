@@ -15,7 +15,8 @@ func appendPlainLine(b []byte, p names.Path, v index.Version, f LocalFile) (line
 	if !plainjson.IsPlain(v) || packLocalFile(f).unpack() != f {
 		return b, false
 	}
-	if b = plainjson.AppendText(append(b, '{'), "path", string(p)); v != (index.Version{}) {
+	b = plainjson.AppendText(append(b, '{'), "path", string(p))
+	if v != (index.Version{}) {
 		b = plainjson.AppendVersion(b, v)
 	}
 	if f == (LocalFile{}) {
@@ -42,7 +43,8 @@ func decodePlainLine(text []byte) (l JournalLine, ok bool) {
 	l.Path, l.Version = names.Path(r.ReadText("path")), r.ReadVersion()
 	if r.SkipName("here") {
 		r.Expect("{")
-		if f.ID = r.ReadID("id"); r.SkipName("identity") {
+		f.ID = r.ReadID("id")
+		if r.SkipName("identity") {
 			r.Expect("{")
 			f.Identity = disk.Identity{Dev: r.ReadUint("Dev"), Ino: r.ReadUint("Ino"), Size: r.ReadInt("Size"), Mtime: r.ReadInt("Mtime"), Ctime: r.ReadInt("Ctime")}
 			r.Expect("}")

@@ -84,7 +84,8 @@ func New() *Folder {
 // SetLocalFile records what is on the disk at p.
 func (s *Folder) SetLocalFile(p names.Path, now LocalFile) {
 	was := s.Here.Get(p)
-	if now = s.withGitWork(p, now); now == was {
+	now = s.withGitWork(p, now)
+	if now == was {
 		return
 	}
 	s.countFile(p, was, -1)
@@ -95,7 +96,8 @@ func (s *Folder) SetLocalFile(p names.Path, now LocalFile) {
 	if was.Name != "" {
 		delete(s.Renamed, index.JoinPath(index.Parent(p), names.Normalize(was.Name)))
 		key := index.JoinPath(index.Parent(p), was.Name)
-		if s.byLocalName[key] = slices.DeleteFunc(s.byLocalName[key], func(other names.Path) bool { return other == p }); len(s.byLocalName[key]) == 0 {
+		s.byLocalName[key] = slices.DeleteFunc(s.byLocalName[key], func(other names.Path) bool { return other == p })
+		if len(s.byLocalName[key]) == 0 {
 			delete(s.byLocalName, key)
 		}
 	}

@@ -271,7 +271,8 @@ func translateGlob(glob string) (string, error) {
 				return "", errUnclosed
 			}
 			members, not := strings.CutPrefix(class, "!")
-			if part, n = "[", len(class)+2; not {
+			part, n = "[", len(class)+2
+			if not {
 				part = "[^"
 			}
 			part += strings.NewReplacer("^", `\^`, "[", `\[`, `\\`, `\\`, `\-`, `\-`, `\`, "").Replace(members) + "]"

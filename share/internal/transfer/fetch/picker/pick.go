@@ -120,7 +120,8 @@ func (d *Download) pickSpan(s Source, src *source, maxGroups int64) (content.Spa
 	case d.config.Window > 0:
 		first = d.nextRequestable(src, d.firstMissing, end, s)
 	case d.partial == 0:
-		if first = d.nextRequestable(src, d.cursor, end, s); first == end {
+		first = d.nextRequestable(src, d.cursor, end, s)
+		if first == end {
 			first = d.nextRequestable(src, d.firstMissing, end, s)
 		}
 	default:
@@ -146,7 +147,8 @@ func (d *Download) pickFirstRun(s Source, src *source, from, end, maxGroups int6
 // nextRequestable returns the first group in [i, end) that can be requested from s, or end.
 func (d *Download) nextRequestable(src *source, i, end int64, s Source) int64 {
 	for {
-		if i = bitfield.Next(i, end, src.have, d.have, d.asked); i >= end || !d.hasPending(s, i) {
+		i = bitfield.Next(i, end, src.have, d.have, d.asked)
+		if i >= end || !d.hasPending(s, i) {
 			return i
 		}
 		i++
@@ -180,7 +182,8 @@ func (d *Download) rarestGroup(s Source, src *source, end int64) int64 {
 	looks := 0
 	for _, part := range [][2]int64{{start, end}, {d.firstMissing, start}} {
 		for i := part[0]; looks < lookMax || best == end; looks++ {
-			if i = d.nextRequestable(src, i, part[1], s); i >= part[1] {
+			i = d.nextRequestable(src, i, part[1], s)
+			if i >= part[1] {
 				break
 			}
 			if consider(i) {

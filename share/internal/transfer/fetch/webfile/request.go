@@ -79,7 +79,8 @@ func (f *File) sendRangeRequest(ctx context.Context, first, length int64, fn fun
 		defer r.Body.Close()
 		timer.Stop()
 		a := &mirrorAnswer{body: r.Body, timer: timer, ctx: asked, of: f}
-		if a.total, a.length, err = f.checkHeaders(r, first, length); err == nil {
+		a.total, a.length, err = f.checkHeaders(r, first, length)
+		if err == nil {
 			err = fn(a)
 		}
 	}

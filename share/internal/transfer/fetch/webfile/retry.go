@@ -81,7 +81,8 @@ func (f *File) requestWithRetries(ctx context.Context, try func() (gotData bool,
 // longer be used. firstPause is the delay after the first failure.
 func (f *mirrorFailures) recordFailure(err error, now time.Time, firstPause time.Duration) (pause time.Duration, final error) {
 	kind, after := classifyFailure(err)
-	if f.count++; f.count == 1 {
+	f.count++
+	if f.count == 1 {
 		f.since = now
 	}
 	f.answered = f.answered || errors.As(err, new(*statusError))
@@ -99,7 +100,8 @@ func (f *mirrorFailures) recordFailure(err error, now time.Time, firstPause time
 	case kind != failureBusy && f.count >= tries:
 		return 0, fmt.Errorf("%w, %d times in a row", err, f.count)
 	}
-	if pause = after; pause == 0 {
+	pause = after
+	if pause == 0 {
 		pause = min(firstPause<<min(f.count-1, 10), mirrorPauseMax)
 	}
 	if left := busyMax - now.Sub(f.since); pause > left {

@@ -99,7 +99,8 @@ func (f *File) ProbeSize(ctx context.Context) error {
 	defer func() { <-f.turn }()
 	return f.requestWithRetries(ctx, func() (moved bool, err error) {
 		err = f.requestBytes(ctx, 0, 1, func(a *mirrorAnswer) error {
-			if f.total = a.total; f.total >= 0 || f.sequential == nil { // with ranges, an unreported size stays unknown
+			f.total = a.total
+			if f.total >= 0 || f.sequential == nil { // with ranges, an unreported size stays unknown
 				return a.readFull(make([]byte, 1))
 			}
 			f.total, err = f.sequential.readToFindSize(a)
@@ -150,7 +151,8 @@ func (f *File) ReadSpan(ctx context.Context, size int64, span content.Span, fn f
 			if err == nil && next == begun {
 				err = f.corruptError("it sent less data than requested")
 			}
-			if moved = moved || next > begun; err != nil {
+			moved = moved || next > begun
+			if err != nil {
 				return moved, err
 			}
 		}
@@ -168,7 +170,8 @@ func (f *File) fetchGroups(ctx context.Context, size int64, next *int64, end int
 		}
 		for left := a.length; *next < end; *next++ {
 			data := buf[:content.GroupLen(size, *next)]
-			if left -= int64(len(data)); left < 0 {
+			left -= int64(len(data))
+			if left < 0 {
 				return nil
 			}
 			if err := a.readFull(data); err != nil {
