@@ -34,7 +34,8 @@ func programVersion() string {
 var pseudoVersion = regexp.MustCompile(`[-.]\d{14}-([0-9a-f]{12})$`)
 
 func versionOfBuild(build *debug.BuildInfo) string {
-	commit, modified := "", false
+	commit := ""
+	modified := false
 	if m := pseudoVersion.FindStringSubmatch(build.Main.Version); m != nil { // go install MODULE@COMMIT records nothing else
 		commit = m[1]
 	}

@@ -44,7 +44,8 @@ func (c *Coord) Backup(ctx context.Context, id GroupID, w io.Writer) (_ Backup, 
 	if err != nil {
 		return Backup{}, err
 	}
-	state, f := n.FSM.Clone(), g.groupFile()
+	state := n.FSM.Clone()
+	f := g.groupFile()
 	info, founded := state.Group()
 	if !founded || info.Epoch != f.Epoch {
 		return Backup{}, fmt.Errorf("%w: it is still catching up with the group", ErrStopped)
@@ -297,7 +298,9 @@ func (c *Coord) restoreBackup(ctx context.Context, r io.Reader, name string, key
 	if err := applyWithoutRaft(files, c.makeSelfUpdateCommand(state)); err != nil {
 		return nil, err
 	}
-	f.Members, f.Begin, f.Asks = []record.KnownMember{{Peer: c.selfPeer(), Addrs: c.ownAddrs()}}, false, endUnconfirmed
+	f.Members = []record.KnownMember{{Peer: c.selfPeer(), Addrs: c.ownAddrs()}}
+	f.Begin = false
+	f.Asks = endUnconfirmed
 	// Delete this peer's old data of the group as late as possible. After this, only a disk error can make
 	// Restore fail.
 	if err := c.deleteGroupData(ctx, f.ID); err != nil && !errors.Is(err, ErrNoGroup) {
@@ -321,7 +324,8 @@ func (c *Coord) makeSelfUpdateCommand(state *pinset.State) *pinset.SetMember {
 	rand.Read(m.Client[:])
 	if own, _ := state.Member(c.selfPeer()); own.Capacity == 0 && !own.NoStore {
 		o := c.withDefaults(MemberOptions{})
-		m.Capacity, m.NoStore = &o.Capacity, &o.NoStore
+		m.Capacity = &o.Capacity
+		m.NoStore = &o.NoStore
 	}
 	return m
 }

@@ -27,7 +27,8 @@ func (cl *Client) Plan(ctx context.Context, p Proposal) (plan Plan, before, afte
 	v := lead.View{Members: before, Leader: st.Leader, Admins: st.Admins, Up: map[Peer]bool{}, Ready: map[Peer]bool{}}
 	for begun := time.Now(); ; {
 		for p, own := range cl.Poll(ctx, before) {
-			v.Up[p], v.Ready[p] = true, own.Applied >= st.Commit
+			v.Up[p] = true
+			v.Ready[p] = own.Applied >= st.Commit
 		}
 		if !v.CatchingUp() || time.Since(begun) > readyWait {
 			break

@@ -132,7 +132,9 @@ func (cl *Client) pinPages(ctx context.Context, o ReadOptions, forCache bool) it
 	return func(yield func(PinPage, error) bool) {
 		cached := false
 		var after content.ID
-		f, list, index := cl.groupFollower(), follower.PinList{}, uint64(0)
+		f := cl.groupFollower()
+		list := follower.PinList{}
+		index := uint64(0)
 		for first := true; ; first = false {
 			a, err := cl.sendReadRequest(ctx, wire.Request{Op: wire.OpPins, ID: &after, Read: o.readMode()})
 			if f != nil && o.Stale && first && Unavailable(err) {
@@ -215,7 +217,8 @@ func (cl *Client) Members(ctx context.Context, o ReadOptions) ([]Member, Freshne
 			if m.Peer <= after || len(all) == pinset.MembersMax {
 				return nil, first, errors.New("the member's answer is not in order, or too long")
 			}
-			all, after = append(all, m), m.Peer
+			all = append(all, m)
+			after = m.Peer
 		}
 		if !a.More || len(a.Members) == 0 {
 			if f != nil && !o.Stale {

@@ -39,7 +39,10 @@ func (cl *Client) readCurrent(ctx context.Context, name share.Name) (currentVers
 	if Unavailable(err) && ctx.Err() == nil {
 		// A name that the last known state lacks may have been pinned since, so the group then stays unavailable.
 		if known, knownSource, age, missing := cl.resolveWithSource(ctx, string(name), ReadOptions{Stale: true}); missing == nil {
-			b, source, f, err = known, knownSource, age, nil
+			b = known
+			source = knownSource
+			f = age
+			err = nil
 		}
 	}
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {

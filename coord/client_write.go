@@ -324,7 +324,8 @@ func (cl *Client) writeAtMostOnce(ctx context.Context, w ask.Write) (wire.Answer
 		again = err == nil
 	}
 
-	w.Client, w.Seq = cl.id, cl.seq.Add(1)
+	w.Seq = cl.seq.Add(1)
+	w.Client = cl.id
 	a, err := cl.sendAndTrackWrite(ctx, key, w)
 	if again && isRefusedAsDuplicate(w.Request, before.Request, done, err) {
 		return done, before, nil // the earlier write has already made the change

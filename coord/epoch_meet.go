@@ -62,7 +62,8 @@ func (g *Group) checkEpoch(p peer.ID, o wire.Opening) (a wire.Admission, refused
 		a.By, a.Index = r.By, r.Index // the other peer does not know the new epoch, so the recovery has removed both this member and the other peer
 	}
 	if t, removed := g.findTombstone(p); removed {
-		a.By, a.Index = t.By, t.Index
+		a.By = t.By
+		a.Index = t.Index
 	}
 	return a, true
 }

@@ -158,7 +158,10 @@ func (g *Group) beginNextEpoch(key crypto.PrivKey, survey Survey) error {
 		return err
 	}
 	if err := g.updateGroupFile(func(f *record.File) {
-		next.Members, next.Split, next.Former, next.Asks = f.Members, nil, nil, false
+		next.Members = f.Members
+		next.Split = nil
+		next.Former = nil
+		next.Asks = false
 		for _, k := range slices.Concat(f.Members, f.Former) {
 			if !next.HasMember(k.Peer) {
 				next.Former = append(next.Former, k)

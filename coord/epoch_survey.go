@@ -150,5 +150,8 @@ func (g *Group) askLogPosition(ctx context.Context, s *Standing) {
 		s.Problem = err.Error()
 		return
 	}
-	s.Answers, s.LastTerm, s.Last, s.Leader = true, st.LastTerm, st.Last, st.Leader
+	s.Answers = true
+	s.LastTerm = st.LastTerm
+	s.Last = st.Last
+	s.Leader = st.Leader
 }

@@ -183,7 +183,9 @@ func (g *Group) raftNode() (*raftnode.Node, error) {
 func (g *Group) setRaft(n *raftnode.Node, why error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.raft, g.stopReason, g.confirmedVoter = n, why, ""
+	g.raft = n
+	g.stopReason = why
+	g.confirmedVoter = ""
 	g.leaderless = 0 // from now on, the group has quorumWait to elect a leader before noLeaderError returns ErrNoQuorum
 }
 

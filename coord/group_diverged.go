@@ -94,7 +94,8 @@ func (g *Group) keepCheckingNewLeaders(ctx context.Context, n *raftnode.Node) er
 					held = 0
 				}
 			}
-			before, end = applied, n.Raft.LastIndex()
+			before = applied
+			end = n.Raft.LastIndex()
 			continue
 		}
 		compared = reign{}
@@ -104,7 +105,8 @@ func (g *Group) keepCheckingNewLeaders(ctx context.Context, n *raftnode.Node) er
 			continue
 		}
 		if n.Leads() {
-			before, end = applied, n.Raft.LastIndex()
+			before = applied
+			end = n.Raft.LastIndex()
 			continue
 		}
 		err := g.checkLeaderHasLastChange(ctx, n, now.leader, before)
@@ -112,7 +114,8 @@ func (g *Group) keepCheckingNewLeaders(ctx context.Context, n *raftnode.Node) er
 		case errors.Is(err, ErrDiverged):
 			return err
 		case isComparisonFinal(err):
-			compared, held = now, end
+			compared = now
+			held = end
 			n.MarkCompared(now.term)
 		}
 	}
@@ -163,7 +166,8 @@ func isSameChange(a, b pinset.Change) bool {
 // firstLostIndex returns the log index of this member's first change that the group lacks. It returns 0 if there
 // is none, or if the group no longer keeps such old changes.
 func (g *Group) firstLostIndex(ctx context.Context, own []pinset.Change) (uint64, error) {
-	there, oldest := map[uint64]Change{}, uint64(0)
+	there := map[uint64]Change{}
+	oldest := uint64(0)
 	for c, err := range g.c.Client(g.id).Log(ctx, 0, ReadOptions{}) {
 		if err != nil {
 			return 0, err
@@ -222,7 +226,8 @@ func (g *Group) restorePinsAndWipeLog(ctx context.Context) error {
 	}
 	tasks, pinning := errgroup.WithContext(ctx)
 	tasks.SetLimit(restorePinsAtOnce)
-	client, count := g.c.Client(g.id), 0
+	client := g.c.Client(g.id)
+	count := 0
 	for p := range own.State.Pins(content.ID{}) {
 		for _, o := range g.listLostPinOptions(own.State, p, since) {
 			count++
@@ -291,7 +296,8 @@ func (g *Group) restorePin(ctx context.Context, client *Client, o PinOptions, si
 		case there.Current < since && o.Expect == ExpectNone:
 			o.Expect = Expect(there.Current)
 		case o.Name == name:
-			o.Name, o.Expect = share.Name(fmt.Sprintf("%d-%s", since, name)), ExpectNone
+			o.Name = share.Name(fmt.Sprintf("%d-%s", since, name))
+			o.Expect = ExpectNone
 			g.log.Warn("the group uses a name for another file now: the earlier file gets a new name", "name", name, "other", o.Name)
 		default:
 			return err

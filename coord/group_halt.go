@@ -133,7 +133,8 @@ type problem struct {
 // beginning or the end of the problem, and how long the problem has lasted.
 func (t *problem) recordState(hasProblem bool, now time.Time) (logBegin, logEnd bool, lasted time.Duration) {
 	if !hasProblem {
-		logEnd, lasted = !t.loggedAt.IsZero(), now.Sub(t.since)
+		logEnd = !t.loggedAt.IsZero()
+		lasted = now.Sub(t.since)
 		*t = problem{}
 		return false, logEnd, lasted
 	}
@@ -163,7 +164,8 @@ func (g *Group) logProblems(n *raftnode.Node, w *problemLog, noSpaceForGroupFile
 	}
 	tell(&w.leaderless, n.Leader() == "", "the group has no leader: too few of its voters reach one another", "the group has a leader again")
 	if now.Sub(w.diskChecked) >= diskCheckEvery {
-		w.diskChecked, w.diskFull = now, g.c.isDiskFull()
+		w.diskFull = g.c.isDiskFull()
+		w.diskChecked = now
 	}
 	tell(&w.full, noSpaceForGroupFile || w.diskFull, "the disk is full: replicas and the group's log wait for space", "the disk has space again")
 	if !n.Leads() {

@@ -342,7 +342,8 @@ func (g *Group) mayVote(p pinset.Peer) bool {
 		if n.HasVote(p) {
 			return true // a removed member can still lead while it is in Raft's configuration
 		}
-		founded, votes := false, false
+		founded := false
+		votes := false
 		n.FSM.View(func(s *pinset.State) {
 			_, founded = s.Group()
 			x, member := s.Member(p)

@@ -82,7 +82,8 @@ func (g *Group) saveMembers(n *raftnode.Node) error {
 // rosterFromState returns the fields for File.SetRoster, except for Voters, because the state does not have them.
 func rosterFromState(s *pinset.State, self pinset.Peer) (r record.File) {
 	info, _ := s.Group()
-	r.Epoch, r.Admins = info.Epoch, s.Admins()
+	r.Epoch = info.Epoch
+	r.Admins = s.Admins()
 	if own, _ := s.Member(self); !own.NoStore {
 		r.Capacity = own.Capacity
 	}
@@ -100,7 +101,8 @@ func (g *Group) keepOwnAddrsUpdated(ctx context.Context, n *raftnode.Node) error
 	client := g.c.Client(g.id)
 	for chans.Await(ctx, tick) == nil {
 		own, member := n.FSM.Member(g.c.selfPeer())
-		known, now := slices.Sorted(slices.Values(own.Addrs)), g.c.ownAddrs()
+		known := slices.Sorted(slices.Values(own.Addrs))
+		now := g.c.ownAddrs()
 		if !member || len(now) == 0 || slices.Equal(known, slices.Sorted(slices.Values(now))) {
 			continue
 		}

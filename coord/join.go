@@ -198,7 +198,8 @@ func (c *Coord) Join(ctx context.Context, t Token, name string, o MemberOptions)
 	if err != nil {
 		return nil, err
 	}
-	f.Name, f.Adopt = name, o.Adopt
+	f.Name = name
+	f.Adopt = o.Adopt
 	if err := c.deleteGroupData(ctx, f.ID); err != nil && !errors.Is(err, ErrNoGroup) {
 		return nil, err
 	}
@@ -326,7 +327,8 @@ func (c *Coord) joinWithRetries(ctx context.Context, t Token, o MemberOptions, i
 // askEachToJoin asks each member of the invitation once, until one accepts or refuses the request. It sets maybeDone if
 // a member may have accepted it without confirming that.
 func (c *Coord) askEachToJoin(ctx context.Context, t Token, r wire.Request, maybeDone *bool) (wire.Answer, error) {
-	targets, hops := slices.Clone(t.Members), 0
+	targets := slices.Clone(t.Members)
+	hops := 0
 	var errs []error
 	for len(targets) > 0 {
 		to := targets[0]

@@ -255,7 +255,8 @@ func (c *Coord) Leftovers(ctx context.Context) (_ []Leftover, err error) {
 		l := Leftover{Held: x}
 		for _, p := range c.copies.PurposesOf(id) {
 			if l.Since.IsZero() || p.Since.After(l.Since) {
-				l.Name, l.Since = p.Name, p.Since
+				l.Name = p.Name
+				l.Since = p.Since
 			}
 		}
 		list = append(list, l)

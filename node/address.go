@@ -113,7 +113,8 @@ func (n *Node) AwaitReach(ctx context.Context) {
 func narrowestScopeTo(on network.Network, p peer.ID) (s netaddr.ReachScope, ok bool) {
 	for _, c := range on.ConnsToPeer(p) {
 		if at, _, direct := netaddr.ScopeOf(c.RemoteMultiaddr()); direct {
-			s, ok = max(s, at), true
+			s = max(s, at)
+			ok = true
 		}
 	}
 	return s, ok

@@ -107,7 +107,8 @@ func (b *bootstrapper) awaitPeers(ctx context.Context) iter.Seq[peer.AddrInfo] {
 		seen := map[peer.ID]bool{}
 		for range retry.OnChange(ctx, b.asked.Next) {
 			b.mu.Lock()
-			known, unasked := b.known, b.unasked
+			known := b.known
+			unasked := b.unasked
 			b.mu.Unlock()
 			for _, p := range known {
 				if !seen[p.ID] && !yield(p) {
@@ -294,7 +295,8 @@ func (b *bootstrapper) redialUntilKeyChanges(ctx context.Context, p peer.AddrInf
 			b.Log.Info("lost bootstrap peer", "peer", p.ID)
 		}
 		if time.Since(opened) > connSettled {
-			attempt.Pause, attempt.Next = backoffFirst, 2*backoffFirst
+			attempt.Pause = backoffFirst
+			attempt.Next = 2 * backoffFirst
 		}
 	}
 	return ""

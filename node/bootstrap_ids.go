@@ -41,7 +41,8 @@ type bootstrapIDs struct {
 // compareBootstrapID compares p with the ID that the data directory dir has for its address. It stores p's ID if there is
 // none, or if replace is true. The result is the earlier ID.
 func compareBootstrapID(dir string, p peer.AddrInfo, replace bool) (was peer.ID, err error) {
-	path, addr := filepath.Join(dir, BootstrapIDsFile), p.Addrs[0].String()
+	path := filepath.Join(dir, BootstrapIDsFile)
+	addr := p.Addrs[0].String()
 	saved, _ := osfile.LoadJSON[bootstrapIDs](path, bootstrapIDsBytes) // a damaged file is set aside, and doctor names it
 	was = saved.IDs[addr]
 	if was == p.ID || (was != "" && !replace) {

@@ -56,7 +56,8 @@ func (n *Node) checkListedPeers() (unlisted []dialled) {
 		switch {
 		case err == KeyUnwanted || n.bootstrapper.isBootstrapPeer(d.peer):
 		case err != nil && !d.at.Before(e.at):
-			e.last, e.at = Errorf("the device %s %w", d.peer, err), d.at
+			e.last = Errorf("the device %s %w", d.peer, err)
+			e.at = d.at
 		case !isListed:
 			unlisted = append(unlisted, d)
 		}

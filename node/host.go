@@ -130,9 +130,12 @@ func (n *Node) reachabilityOptions() []libp2p.Option {
 // relayOptions returns the options of AutoRelay, which reserves slots at relays while this peer is behind a NAT.
 func (n *Node) relayOptions() []autorelay.Option {
 	// Small networks have one or two relays, so use the first one at once.
-	few, patience, backoff := 1, time.Duration(0), time.Minute
+	few := 1
+	patience := time.Duration(0)
+	backoff := time.Minute
 	if len(n.cfg.Bootstrap) == 0 { // the relays come from the public IPFS network, which has many, so wait until there is a choice
-		few, patience = 4, ipfs.RelayPatience
+		few = 4
+		patience = ipfs.RelayPatience
 		if len(n.cfg.IPFSPeers) == 0 { // the real public network has thousands of relays, so there is no need to retry one that has failed
 			backoff = time.Hour
 		}

@@ -259,7 +259,8 @@ func (l *learntPeers) getCachedOrBeginLookup(address string) (id peer.ID, busy <
 		return "", busy
 	}
 	if l.asking == nil {
-		l.answers, l.asking = map[string]learntAnswer{}, map[string]chan struct{}{}
+		l.answers = map[string]learntAnswer{}
+		l.asking = map[string]chan struct{}{}
 	}
 	l.asking[address] = make(chan struct{})
 	return "", nil

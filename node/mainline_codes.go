@@ -63,7 +63,8 @@ func (n *Node) HostCodeInMainline(ctx context.Context, h Hosting) {
 
 func (n *Node) newHostMeeting(h Hosting, secret []byte) mainline.Meeting {
 	m := n.newMeeting(secret)
-	m.IsHost, m.Posted = true, h.Posted
+	m.IsHost = true
+	m.Posted = h.Posted
 	if h.Failed != nil {
 		m.Failed = func(f mainline.Failure) { h.Failed(f.Other.ID, new(explainFailure(f))) }
 	}

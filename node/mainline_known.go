@@ -93,7 +93,9 @@ func (n *Node) keepAppointment(ctx context.Context, client *mainline.Client, a a
 		return // that ID belongs to no p2pshare
 	}
 	m := n.newMeeting(secret)
-	m.IsHost, m.Only, m.EagerFor = n.ID() < a.with, a.with, knownEagerFor
+	m.IsHost = n.ID() < a.with
+	m.Only = a.with
+	m.EagerFor = knownEagerFor
 	m.Failed = n.meetings.recordFailureOfKnown
 	client.Meet(ctx, m)
 	if n.Connected(a.with) {
@@ -103,13 +105,15 @@ func (n *Node) keepAppointment(ctx context.Context, client *mainline.Client, a a
 
 func (m *meetings) updateKnown(ctx context.Context) (all []peer.ID) {
 	m.mu.Lock()
-	lists, before := m.lists, m.known
+	lists := m.lists
+	before := m.known
 	m.mu.Unlock()
 	known := map[peer.ID]time.Time{}
 	for _, list := range lists {
 		for _, p := range list(ctx) {
 			if known[p].IsZero() {
-				all, known[p] = append(all, p), cmp.Or(before[p], time.Now())
+				all = append(all, p)
+				known[p] = cmp.Or(before[p], time.Now())
 			}
 		}
 	}

@@ -91,7 +91,8 @@ func (p *portForwarder) run(ctx context.Context, n *Node) error {
 		if err := p.createOrRenewMappings(ctx, n); err != nil {
 			n.log.Debug("the router opens no port", "err", err)
 		} else {
-			attempt.Pause, attempt.Next = portsLease/3, portsAgain
+			attempt.Pause = portsLease / 3
+			attempt.Next = portsAgain
 		}
 		p.endWaitForRouter()
 	}

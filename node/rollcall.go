@@ -119,7 +119,8 @@ func (n *Node) answersInTime(ctx context.Context, p peer.ID) bool {
 }
 
 func (n *Node) callNeighbors(ctx context.Context) (blocked bool, silent []Neighbor) {
-	l, since := n.lan.Load(), time.Now()
+	l := n.lan.Load()
+	since := time.Now()
 	if l == nil {
 		return n.LANBlocked(since), nil
 	}
@@ -155,7 +156,8 @@ func (n *Node) Disconnected() (a Absent, dialling bool) {
 		dialling = len(peers) > 0 && !lifecycle.IsClosed(n.bootstrapper.tried)
 	}
 	if client := n.ipfs.Load(); client != nil && client.PeerCount() == 0 {
-		a.IPFS, dialling = true, dialling || !lifecycle.IsClosed(client.Tried())
+		dialling = dialling || !lifecycle.IsClosed(client.Tried())
+		a.IPFS = true
 	}
 	return a, dialling
 }

@@ -206,7 +206,8 @@ func (n *Node) AwaitBetter(ctx context.Context, s Stream) (err error) {
 		return err
 	}
 	defer end(&err)
-	p, than := s.Peer(), s.Via()
+	p := s.Peer()
+	than := s.Via()
 	opened := make(chan struct{}, 1)
 	watch := &network.NotifyBundle{ConnectedF: func(_ network.Network, c network.Conn) {
 		if c.RemotePeer() == p {

@@ -73,7 +73,8 @@ func (c *changeCounter) count(next <-chan struct{}) int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if next != c.last {
-		c.last, c.changes = next, c.changes+1
+		c.last = next
+		c.changes++
 	}
 	return c.changes
 }
@@ -149,7 +150,8 @@ func (l *Library) addPeerNames(rows []Activity) {
 	trust, _ := l.book.View() // without the trust book, the rows have no petnames
 	for i, a := range rows {
 		if a.Peer != "" {
-			rows[i].Petname, rows[i].Alias = trust.Petname(a.Peer), cmp.Or(a.Alias, aliases[a.Peer])
+			rows[i].Petname = trust.Petname(a.Peer)
+			rows[i].Alias = cmp.Or(a.Alias, aliases[a.Peer])
 		}
 	}
 }

@@ -61,7 +61,8 @@ func (p *Peer) downloadByCode(ctx context.Context, code names.CodeLink, o GetOpt
 func chooseTakeOptions(o GetOptions) (take TakeOptions, err error) {
 	take = TakeOptions{Dir: o.Dir, Target: o.Target, Force: o.Force, Output: o.Output, Progress: o.Progress, Note: o.Note, NoteMessage: o.NoteMessage}
 	if info, err := os.Stat(o.Target); err == nil && info.IsDir() {
-		take.Dir, take.Target = o.Target, ""
+		take.Dir = o.Target
+		take.Target = ""
 	}
 	if take.Dir == "" {
 		take.Dir, err = os.Getwd()
@@ -76,7 +77,8 @@ func sumItems(items []Got, dir string) Got {
 	}
 	var sum Got
 	for _, item := range items {
-		sum.Kind, sum.Path = names.KindDir, dir
+		sum.Kind = names.KindDir
+		sum.Path = dir
 		sum.Size += item.Size
 		sum.Files += item.Files
 		sum.BytesFetched += item.BytesFetched

@@ -70,7 +70,8 @@ func (l *Library) PinShares(ctx context.Context) ([]Share, error) {
 //
 // It is for p2pshare itself, and may change.
 func (l *Library) EndPinShare(ctx context.Context, path string) (gone bool, _ error) {
-	records, owner := RecordsOf(l), report.Owner{Kind: report.OwnerPin}
+	records := RecordsOf(l)
+	owner := report.Owner{Kind: report.OwnerPin}
 	if s, err := records.Find(owner, path); err == nil && records.IsReplica(s) {
 		return false, nil
 	}

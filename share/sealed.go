@@ -62,7 +62,9 @@ func (l *Library) SealForPin(ctx context.Context, path string, includeHidden boo
 		}
 		head, left, err := sealing.SealWithRetries(ctx, path, chosen, w, progress)
 		if err == nil {
-			h, problems, count = head, left.First, left.Count
+			h = head
+			problems = left.First
+			count = left.Count
 		}
 		return err
 	})

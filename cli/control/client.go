@@ -345,7 +345,8 @@ const addBytes = api.BodyMax / 8
 // as JSON. This avoids decoding the event and encoding it again.
 func (c *Client) AddMany(ctx context.Context, req AddManyRequest, on func(e api.Event, more bool), added func(line []byte, more bool)) (*AddedMany, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	sum, parts := &AddedMany{}, req.splitIntoParts()
+	sum := &AddedMany{}
+	parts := req.splitIntoParts()
 	var next chan answer // the response to the next request; nil: not sent yet
 	defer func() {
 		cancel()
@@ -381,7 +382,8 @@ func (c *Client) AddMany(ctx context.Context, req AddManyRequest, on func(e api.
 		if err != nil {
 			return nil, err
 		}
-		sum.Count, sum.Failed = sum.Count+done.Count, sum.Failed+done.Failed
+		sum.Count += done.Count
+		sum.Failed += done.Failed
 	}
 	return sum, nil
 }
@@ -424,7 +426,9 @@ func (c *Client) startAddManyRequest(ctx context.Context, req AddManyRequest) ch
 // soon begin to write to the catalog. Meanwhile, it reads the files of the second request.
 func (r AddManyRequest) splitIntoParts() (parts []AddManyRequest) {
 	for paths := r.Paths; len(paths) > 0; {
-		n, bytes, most := 1, len(paths[0]), min(len(paths), AddManyMax)
+		n := 1
+		bytes := len(paths[0])
+		most := min(len(paths), AddManyMax)
 		if len(parts) == 0 {
 			most = min(most, AddManyMax/3)
 		}

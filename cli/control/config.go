@@ -49,7 +49,9 @@ func (s *Server) updateIPFSValue(v *ConfigValue) {
 	case !s.cfg.Temporary && s.cfg.Library.SharesInIPFS():
 		v.Values = []string{"true"}
 	case s.stays.countOpen(func(req *StayRequest) bool { return req.IPFS }) > 0 && v.From != "config.toml":
-		v.Values, v.From, v.Needed = []string{"true"}, "flag --ipfs", true
+		v.Values = []string{"true"}
+		v.From = "flag --ipfs"
+		v.Needed = true
 	}
 }
 

@@ -45,7 +45,8 @@ func newFollowedDir(f share.Followed) *FollowedDir {
 	d := &FollowedDir{Followed: f}
 	if f.Err != nil {
 		e := fault.Of(f.Err)
-		d.Kind, d.ProblemKey = e.Kind, e.PlainKey()
+		d.Kind = e.Kind
+		d.ProblemKey = e.PlainKey()
 	}
 	return d
 }

@@ -25,7 +25,8 @@ func (s *Server) repointSharesToUserHome(ctx context.Context) {
 	if s.cfg.UserHome == "" {
 		return
 	}
-	path, present := filepath.Join(s.cfg.Home, homesName), filepath.Clean(s.cfg.UserHome)
+	path := filepath.Join(s.cfg.Home, homesName)
+	present := filepath.Clean(s.cfg.UserHome)
 	saved, _ := osfile.LoadJSON[[]string](path, api.BodyMax) // after an error, the user has to add missing shares again
 	var keep []string
 	for _, earlier := range saved[max(0, len(saved)-homesMax):] {

@@ -247,7 +247,8 @@ func (b *neighborBrowser) watchNeighbors(ctx, listening context.Context, named [
 // watchDevices calls take with the neighbors and the named peers that answer, after each change and when listening has ended.
 // The calls do not overlap.
 func (s *Server) watchDevices(ctx, listening context.Context, named []peer.AddrInfo, take func([]node.Neighbor)) {
-	heard, answered := make(chan struct{}, 1), make(chan []node.Neighbor)
+	heard := make(chan struct{}, 1)
+	answered := make(chan []node.Neighbor)
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() {
@@ -369,7 +370,8 @@ func (b *neighborBrowser) reportNeighborLeft(id peer.ID) {
 	if line := b.known[id]; line != nil {
 		delete(b.known, id)
 		gone := *line
-		gone.State, gone.First = NeighborLeft, []Shared{}
+		gone.State = NeighborLeft
+		gone.First = []Shared{}
 		b.tell(&gone)
 	}
 }

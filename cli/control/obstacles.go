@@ -55,7 +55,8 @@ func (s *Server) testBootstrapPeers(ctx context.Context) {
 // testLAN sends a multicast, and waits for its echo. On a healthy network that takes about a millisecond. It returns
 // the time since which an echo must have arrived.
 func (s *Server) testLAN(ctx context.Context) (began time.Time) {
-	t, n := &s.echoTest, s.cfg.Node
+	t := &s.echoTest
+	n := s.cfg.Node
 	t.running.Lock()
 	defer t.running.Unlock()
 	if time.Since(t.ended) < echoTestAge {
@@ -108,7 +109,8 @@ func (s *Server) listCodeObstacles(reach share.LinkReach) []api.Obstacle {
 	if reach == share.LinkAnywhere {
 		return finding.AsObstacles(local, far, s.examinePunching())
 	}
-	way, status := n.FarReach().Way, n.Mainline()
+	way := n.FarReach().Way
+	status := n.Mainline()
 	if way == node.FarMainline {
 		return finding.AsObstacles(local, []Finding{finding.ReachUnposted.Report(nil)})
 	}

@@ -91,7 +91,8 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 	if err != nil {
 		return nil, err
 	}
-	req.Scope, req.To = scope, nil
+	req.Scope = scope
+	req.To = nil
 	out.Begin(api.ContentTypeLines)
 	var done AddedMany
 	took := func(path string, added *Added, err error) {
@@ -129,7 +130,8 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 // most togetherSize bytes. Their names must differ, because a name that occurs twice has to refer to the later file.
 // The map has the result of os.Lstat for each path, or nil if os.Lstat has failed.
 func statLeadingSmallFiles(paths []string, hasOwnOptions func(path string) bool) map[string]fs.FileInfo {
-	files, names := map[string]fs.FileInfo{}, map[string]bool{}
+	files := map[string]fs.FileInfo{}
+	names := map[string]bool{}
 	for _, path := range paths {
 		name := share.Name(filepath.Base(path)).Lookup()
 		info, err := os.Lstat(path)
@@ -141,7 +143,8 @@ func statLeadingSmallFiles(paths []string, hasOwnOptions func(path string) bool)
 		if names[name] || isSlow || hasOwnOptions(path) {
 			break
 		}
-		names[name], files[path] = true, info
+		names[name] = true
+		files[path] = info
 	}
 	return files
 }
@@ -179,7 +182,9 @@ func (s *Server) addFilesTogether(ctx context.Context, req AddManyRequest, area 
 			s.adviseIfUnreachable(o.Share, out)
 			advised = true
 		}
-		link.ID, link.Name, link.Kind = o.Share.ID, o.Share.Name, o.Share.Kind
+		link.ID = o.Share.ID
+		link.Name = o.Share.Name
+		link.Kind = o.Share.Kind
 		took(paths[i], s.describeAdded(ctx, o.Share, announced[i], link, reach, req.WebPage), nil)
 	}
 }

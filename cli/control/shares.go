@@ -453,7 +453,9 @@ func (s *Server) listEntries(r *http.Request, out *api.Stream) error {
 	if err != nil {
 		return err
 	}
-	inside, assumed, version := string(m.Inside), m.Doubt, ""
+	inside := string(m.Inside)
+	assumed := m.Doubt
+	version := ""
 	state := stateRemote
 	if here, _ := s.cfg.Library.Lookup(query.Get("what")); len(here) > 0 {
 		state = string(here[0].State)
@@ -473,7 +475,8 @@ func (s *Server) listEntries(r *http.Request, out *api.Stream) error {
 		isFound = true
 		err = out.SendLine(&Listed{Name: path.Base(string(e.Path)), ID: e.ID, Kind: e.Kind, Size: e.Size,
 			Path: string(e.Path), State: state, Executable: e.Executable, Assumed: assumed, Version: version})
-		assumed, version = "", ""
+		assumed = ""
+		version = ""
 		out.AbortIfCutOff()
 		if err != nil {
 			return err

@@ -213,7 +213,8 @@ func (s *Server) streamStayEvents(ctx context.Context, req StayRequest, out *api
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	if req.Reports { // before the first event, so that the client misses nothing
-		changes, reporters := library.Changes(ctx), []func(){s.newUploadsReporter(out), s.newReachReporter(req.Command, out), s.newEmptiedReporter(out)}
+		changes := library.Changes(ctx)
+		reporters := []func(){s.newUploadsReporter(out), s.newReachReporter(req.Command, out), s.newEmptiedReporter(out)}
 		wg.Go(func() {
 			for change := range changes {
 				out.Send(NewChanged(change))
@@ -313,7 +314,8 @@ func (s *Server) uploadsEndedAfter(skip int) (ended []share.Upload, count int) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	news, _ := s.cfg.Library.EndedUploads() // as in newUploadsReporter
-	st.ended, st.count = append(st.ended, news...), st.count+len(news)
+	st.ended = append(st.ended, news...)
+	st.count += len(news)
 	st.ended = st.ended[max(0, len(st.ended)-endedKept):]
 	return slices.Clone(st.ended[max(0, len(st.ended)-(st.count-skip)):]), st.count
 }

@@ -76,9 +76,11 @@ type Syncing struct {
 func NewSyncedDir(f share.Synced) *SyncedDir {
 	d := &SyncedDir{Synced: f}
 	if e := fault.Of(f.Err); e != nil {
-		d.Kind, d.ProblemKey = e.Kind, e.Kind
+		d.Kind = e.Kind
+		d.ProblemKey = e.Kind
 		if e.Key != "" {
-			d.ProblemKey, d.ProblemValues = e.Key, e.Values
+			d.ProblemKey = e.Key
+			d.ProblemValues = e.Values
 		}
 	}
 	return d

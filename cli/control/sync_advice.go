@@ -187,7 +187,8 @@ func (d *SyncedDir) examineDevice(device share.SyncedDevice, now time.Time, add 
 // examineFiles reports the files that the user has to look at.
 func (d *SyncedDir) examineFiles(add func(finding.Kind, share.Values)) {
 	if len(d.Problems) > 0 {
-		n, first := max(d.ProblemCount, int64(len(d.Problems))), d.Problems[0]
+		n := max(d.ProblemCount, int64(len(d.Problems)))
+		first := d.Problems[0]
 		add(finding.SyncFilesLeftOut, share.Values{"n": n, "file": first.Path, "why": first.Why, "why_key": first.Key})
 	}
 	if d.Copies > 0 {

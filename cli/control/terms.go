@@ -86,7 +86,8 @@ func (s *Server) checkTerms(t AddTerms) (checkedTerms, error) {
 	findMoved := func(path string) (share.Share, bool) { return finder()(path) }
 	checked := checkedTerms{AddTerms: t, findMoved: findMoved}
 	if s.servesShares() {
-		checked.here, checked.reachesFar = s.cfg.Library.AreaHere(), s.cfg.Library.ReachesFar(t.term())
+		checked.here = s.cfg.Library.AreaHere()
+		checked.reachesFar = s.cfg.Library.ReachesFar(t.term())
 	}
 	return checked, t.check()
 }
@@ -96,7 +97,8 @@ func (s *Server) applyTerms(t checkedTerms, path string, o share.AddOptions) (_ 
 	o.Term = t.term()
 	earlier, continues := s.findShareAt(t.Continues)
 	if continues {
-		o.Term, o.HeldBack = earlier.Term, earlier.HeldBack
+		o.Term = earlier.Term
+		o.HeldBack = earlier.HeldBack
 	}
 	old, isRestricted := s.findEarlierShare(t, path)
 	if from := cmp.Or(t.Continues, old.Path); from != path {

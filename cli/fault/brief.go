@@ -52,7 +52,8 @@ func (e *Error) keepParts(s report.Sentence) {
 // WithSentence returns a copy of e with this message.
 func (e *Error) WithSentence(s report.Sentence) *Error {
 	c := *e
-	c.Message, c.Parts = OneLine(s.String()), nil
+	c.Message = OneLine(s.String())
+	c.Parts = nil
 	c.keepParts(s)
 	return &c
 }

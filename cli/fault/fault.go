@@ -129,7 +129,8 @@ func Errorf(code Code, format string, args ...any) *Error {
 // WithHint returns a copy of e with this hint.
 func (e *Error) WithHint(format string, args ...any) *Error {
 	c := *e
-	c.Hint, c.BriefHint = fmt.Sprintf(format, args...), ""
+	c.Hint = fmt.Sprintf(format, args...)
+	c.BriefHint = ""
 	return &c
 }
 
@@ -143,7 +144,8 @@ func (e *Error) OfKind(kind string) *Error {
 // WithKey returns a copy of e with this key and these values.
 func (e *Error) WithKey(key string, values share.Values) *Error {
 	c := *e
-	c.Key, c.Values = key, values
+	c.Key = key
+	c.Values = values
 	return &c
 }
 
@@ -321,7 +323,9 @@ func Of(err error) *Error {
 		}
 		e.Kind = cmp.Or(e.Kind, cause.kind)
 		if e.Code == Done {
-			e.Code, e.Hint, e.BriefHint = cause.code, cause.hint, briefHints[cause.err]
+			e.Code = cause.code
+			e.Hint = cause.hint
+			e.BriefHint = briefHints[cause.err]
 		}
 	}
 	e.Code = cmp.Or(e.Code, Failed)
@@ -358,24 +362,29 @@ func Of(err error) *Error {
 		}
 	case Integrity:
 		if bad, ok := errors.AsType[*share.CorruptError](err); ok && bad.Modified {
-			e.Kind, e.Hint = "edited", addAgainRemedy
+			e.Kind = "edited"
+			e.Hint = addAgainRemedy
 		}
 	case Unreachable:
 		if unasked, ok := errors.AsType[*share.UnaskedError](err); ok {
 			e.explainUnasked(unasked, LANRemedy)
 		} else if errors.Is(err, node.KeyMissing) || errors.Is(err, node.KeyDiffers) {
-			e.Key, e.Hint, e.BriefHint = "network.other_key", outsiderRemedy, ""
+			e.Key = "network.other_key"
+			e.Hint = outsiderRemedy
+			e.BriefHint = ""
 		}
 	case Ambiguous:
 		if ambiguous, ok := errors.AsType[*share.AmbiguousError](err); ok {
-			e.Candidates, e.Partial = ambiguous.Candidates, ambiguous.Partial
+			e.Candidates = ambiguous.Candidates
+			e.Partial = ambiguous.Partial
 			if errors.Is(err, share.ErrChanged) {
 				e.Hint = changedRemedy(QuoteForShell(string(ambiguous.Name)))
 			}
 		}
 	}
 	if taken, ok := errors.AsType[*share.ExistsError](err); ok && e.Code == Refused {
-		e.Existing, e.Beside = taken.Path, taken.Beside
+		e.Existing = taken.Path
+		e.Beside = taken.Beside
 	}
 	if errors.Is(err, share.ErrSenderStopped) {
 		e.Key = "offer.cancelled"
@@ -426,7 +435,8 @@ func (e *Error) markOutcomeUnknown() {
 	case e.Code == NoSpace:
 		hint = e.Hint + "\n" + hint
 	}
-	e.Hint, e.BriefHint = hint, ""
+	e.Hint = hint
+	e.BriefHint = ""
 }
 
 func lockHolderText(locked *node.HomeLockedError) string {
@@ -466,7 +476,8 @@ func Nearest(word string, names []string) (near []string) {
 		if d < best {
 			near = nil
 		}
-		near, best = append(near, name), d
+		near = append(near, name)
+		best = d
 	}
 	return near
 }

@@ -65,7 +65,8 @@ func (e *Error) explainUnasked(u *share.UnaskedError, lanRemedy string) {
 		{len(u.Absent.Neighbors)+len(u.Peers) > 0, "unasked", peerRemedy},
 	} {
 		if part.absent {
-			e.Key, hints = cmp.Or(e.Key, part.key), append(hints, part.remedy)
+			e.Key = cmp.Or(e.Key, part.key)
+			hints = append(hints, part.remedy)
 		}
 	}
 	for _, gap := range u.Gaps {
@@ -74,7 +75,8 @@ func (e *Error) explainUnasked(u *share.UnaskedError, lanRemedy string) {
 			hints = append(hints, remedy)
 		}
 	}
-	e.Hint, e.BriefHint = strings.Join(hints, "\n"), ""
+	e.Hint = strings.Join(hints, "\n")
+	e.BriefHint = ""
 }
 
 // gapRemedy returns what helps against the gap of a search that has this key.

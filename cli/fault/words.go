@@ -12,7 +12,8 @@ func (e *Error) explainTypedText(err error) {
 	if unknown, ok := errors.AsType[*report.UnknownOwnerError](err); ok {
 		e.Hint = lookAroundHint
 		if search := Of(unknown.Search); search != nil { // the text is valid, and may work when a device is back
-			e.Code, e.Kind = search.Code, search.Kind
+			e.Code = search.Code
+			e.Kind = search.Kind
 		}
 	}
 	if address, ok := errors.AsType[*report.WebAddressError](err); ok {

@@ -56,7 +56,8 @@ func (a *archiver) write(b []byte) error {
 // addEntry adds an entry. For a file it calls data(length), which must write length bytes and return the checksum
 // of the file.
 func (a *archiver) addEntry(p archiveEntry, data func(length uint64) (sum uint32, err error)) error {
-	name, mode := p.name, uint32(0o100644)<<16
+	name := p.name
+	mode := uint32(0o100644) << 16
 	var flags, method uint16
 	var size, length uint64
 	switch {
@@ -70,7 +71,8 @@ func (a *archiver) addEntry(p archiveEntry, data func(length uint64) (sum uint32
 	case name == "":
 		return nil
 	default:
-		name, mode = name+"/", 0o40755<<16|0x10
+		name += "/"
+		mode = 0o40755<<16 | 0x10
 	}
 	if strings.ContainsFunc(name, func(r rune) bool { return r > '~' }) {
 		flags |= 1 << 11 // the name is UTF-8
@@ -180,7 +182,8 @@ func (a *archiver) addWithoutData(p archiveEntry, h hash.Hash) error {
 
 // close writes the central directory.
 func (a *archiver) close() error {
-	start, length := a.size, uint64(len(a.central))
+	start := a.size
+	length := uint64(len(a.central))
 	end := a.central
 	entries := uint16(min(a.entries, math.MaxUint16))
 	if entries == math.MaxUint16 || length >= math.MaxUint32 || start >= math.MaxUint32 {
@@ -191,7 +194,9 @@ func (a *archiver) close() error {
 		}
 		end = append(end, "PK\x06\x07\x00\x00\x00\x00"...)
 		end = append(little.AppendUint64(end, start+length), 1, 0, 0, 0)
-		entries, length, start = math.MaxUint16, math.MaxUint32, math.MaxUint32
+		entries = math.MaxUint16
+		length = math.MaxUint32
+		start = math.MaxUint32
 	}
 	end = append(end, "PK\x05\x06\x00\x00\x00\x00"...)
 	end = little.AppendUint16(end, entries)

@@ -39,7 +39,8 @@ func (g *Gateway) List(r *http.Request, m share.Meant) (*Listing, error) {
 	from, _ := strconv.Atoi(r.URL.Query().Get("from"))
 	from = max(from, 0)
 	var rows []dirRow
-	seen, more := 0, false
+	seen := 0
+	more := false
 	err := forEachChild(g.cfg.Library.ReadChildren(r.Context(), m, g.openOptions()), m.Path, func(e dirRow) bool {
 		seen++
 		if seen <= from {

@@ -48,10 +48,12 @@ func (g *Gateway) serveMessage(w http.ResponseWriter, r *http.Request, status in
 	case http.StatusNotFound:
 		view.Title = "nobodyHasIt"
 		if h.Get(HeaderMissing) != "" {
-			view.Title, view.Advice = "noLongerShared", "askForIt"
+			view.Title = "noLongerShared"
+			view.Advice = "askForIt"
 		}
 	case http.StatusBadRequest, http.StatusConflict, http.StatusForbidden, http.StatusRequestedRangeNotSatisfiable:
-		view.Title, view.Advice = "cantOpenLink", "maybeIncomplete"
+		view.Title = "cantOpenLink"
+		view.Advice = "maybeIncomplete"
 	}
 	failedTemplate().Execute(w, view) // ignore errors, which only mean that the connection has failed
 }

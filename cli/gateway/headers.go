@@ -27,7 +27,8 @@ const (
 
 func setFileHeaders(h http.Header, r *http.Request, name share.Name) {
 	kind := cmp.Or(name.Media(), "application/octet-stream")
-	disposition, policy := "attachment", policyFile
+	disposition := "attachment"
+	policy := policyFile
 	if isInlineMediaType(kind) {
 		disposition = "inline"
 	}

@@ -148,7 +148,8 @@ func (g *Gateway) pickChildren(r *http.Request, m share.Meant, o share.OpenOptio
 	if shown := r.URL.Query().Get("version"); shown != "" && shown != describeVersion(m) {
 		return nil, fault.Errorf(fault.NotFound, "the folder has changed: reload its page, and choose again")
 	}
-	names, position := map[string]bool{}, 0
+	names := map[string]bool{}
+	position := 0
 	err = forEachChild(g.cfg.Library.ReadChildren(r.Context(), m, o), m.Path, func(e dirRow) bool {
 		if picks[position] {
 			names[e.name] = true

@@ -79,7 +79,8 @@ func Names() map[string]string {
 // Of returns the texts in the language that a browser prefers, by its header Accept-Language. They are English
 // if there are none in its languages.
 func Of(accept string) Texts {
-	found, best := languages()["en"].ServerPages, 0.0
+	found := languages()["en"].ServerPages
+	best := 0.0
 	for _, choice := range strings.Split(accept, ",") {
 		tag, weight, _ := strings.Cut(strings.TrimSpace(choice), ";q=")
 		q, err := strconv.ParseFloat(weight, 64)
@@ -88,7 +89,8 @@ func Of(accept string) Texts {
 		}
 		tag, _, _ = strings.Cut(strings.ToLower(tag), "-")
 		if texts := languages()[tag].ServerPages; texts != nil && q > best {
-			found, best = texts, q
+			found = texts
+			best = q
 		}
 	}
 	return found
@@ -130,7 +132,8 @@ func (t Texts) Size(n int64) string {
 // FormatSize formats a number of bytes with at most three significant digits. The first of the units is the
 // byte, and each of the others is the one before it times base.
 func FormatSize(n int64, base float64, units string) string {
-	v, unit := float64(n), strings.Fields(units)
+	v := float64(n)
+	unit := strings.Fields(units)
 	if v < base {
 		return fmt.Sprintf("%d %s", n, unit[0])
 	}

@@ -76,7 +76,8 @@ func listLinkedModules(source, system, arch string) ([]*part, error) {
 	}
 	goRoot, version, _ := strings.Cut(env, "\n")
 	c := exec.Command("go", "list", "-mod=readonly", "-deps", "-json=Dir,ImportPath,Standard,Module", "./cli/p2pshare")
-	c.Dir, c.Env = source, buildEnv(system, arch)
+	c.Env = buildEnv(system, arch)
+	c.Dir = source
 	var problem bytes.Buffer
 	c.Stderr = &problem
 	out, err := c.Output()
@@ -89,7 +90,8 @@ func listLinkedModules(source, system, arch string) ([]*part, error) {
 		if err := d.Decode(&l); err != nil {
 			return nil, fmt.Errorf("go list: %w", err)
 		}
-		name, root := "Go's standard library "+version, goRoot
+		name := "Go's standard library " + version
+		root := goRoot
 		switch {
 		case l.Standard:
 		case l.Module == nil:
@@ -97,7 +99,8 @@ func listLinkedModules(source, system, arch string) ([]*part, error) {
 		case l.Module.Main:
 			continue
 		default:
-			name, root = strings.TrimSpace(l.Module.Path+" "+l.Module.Version), l.Module.Dir
+			name = strings.TrimSpace(l.Module.Path + " " + l.Module.Version)
+			root = l.Module.Dir
 		}
 		if found[name] == nil {
 			found[name] = &part{name: name, root: root, dirs: []string{root}}

@@ -78,7 +78,8 @@ func (s Source) WithOriginal(name names.Name, o names.Original, earlier *Source)
 	for _, entry := range entries {
 		key, _ := cutOriginal(entry)
 		if key != "" && len(keys) < originalsMax && !slices.Contains(keys, key) {
-			keys, originals = append(keys, key), append(originals, entry)
+			keys = append(keys, key)
+			originals = append(originals, entry)
 		}
 	}
 	if len(originals) > 0 {

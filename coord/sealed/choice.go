@@ -73,7 +73,9 @@ func (x *Index) listFormerVersions(ctx context.Context, group coord.Known, curre
 			continue
 		}
 		v := current
-		v.ID, v.At, v.IsEarlier = b.ID, time.UnixMilli(b.At), true
+		v.ID = b.ID
+		v.At = time.UnixMilli(b.At)
+		v.IsEarlier = true
 		v.By, _ = peer.Decode(string(b.By)) // the group accepts only valid IDs
 		list = append(list, v)
 	}

@@ -358,14 +358,16 @@ const listReuse = 10
 func (x *Index) sealedPins(ctx context.Context, group string) (pins []share.Indexed, err error) {
 	for _, k := range x.selectGroups(group) {
 		l := x.readOrReuseSealedPins(ctx, k)
-		pins, err = append(pins, l.pins...), errors.Join(err, l.err)
+		pins = append(pins, l.pins...)
+		err = errors.Join(err, l.err)
 	}
 	return pins, err
 }
 
 func (x *Index) readOrReuseSealedPins(ctx context.Context, k coord.Known) list {
 	x.mu.Lock()
-	old, forgetCount := x.lists[k.ID], x.forgetCount
+	old := x.lists[k.ID]
+	forgetCount := x.forgetCount
 	x.mu.Unlock()
 	start := time.Now()
 	if start.Before(old.expire) {
@@ -431,7 +433,10 @@ func (x *Index) Open(ctx context.Context, p share.Indexed) (share.Indexed, error
 	}
 	p.Stale = p.Age < 0 || p.Age > staleAfter
 	p.Sealed = &share.Sealed{ID: p.ID, Pin: p.Name, Own: own, Head: h}
-	p.Name, p.ID, p.Kind, p.Size = PlainName(p.Name, h.Name), h.ID, h.Kind, h.Size
+	p.Name = PlainName(p.Name, h.Name)
+	p.ID = h.ID
+	p.Kind = h.Kind
+	p.Size = h.Size
 	p.Original = h.Original
 	return p, nil
 }

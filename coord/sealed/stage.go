@@ -150,7 +150,9 @@ func (x *Index) prepareSealedVersion(ctx context.Context, group coord.Known, o S
 		if err != nil {
 			return err
 		}
-		plain, s.Problem, s.LeftOut = now, problems, count
+		plain = now
+		s.Problem = problems
+		s.LeftOut = count
 	}
 	if bound && !o.Replace && !(pinned.known && pinned.head.ID == plain.ID) {
 		if !pinned.known {
@@ -163,7 +165,8 @@ func (x *Index) prepareSealedVersion(ctx context.Context, group coord.Known, o S
 	}
 	s.Removed = listRemoved(pinned.head.Readers, readers)
 	keepsChoice := unopened == nil && slices.Equal(readers, x.readersWithSelf(chosen.Readers)) // a new one needs a new head
-	useLeft, usePinned := left.isReusableForReaders(plain, readers), pinned.isReusableForReaders(plain, readers)
+	useLeft := left.isReusableForReaders(plain, readers)
+	usePinned := pinned.isReusableForReaders(plain, readers)
 	switch {
 	case useLeft && (!usePinned || left.head.Key == pinned.head.Key):
 		s.Head = left.head
@@ -193,7 +196,8 @@ func (x *Index) prepareSealedVersion(ctx context.Context, group coord.Known, o S
 	if plain.Kind == share.KindDir && o.Hidden { // reused data may be from before this choice
 		s.Head.Original.Hidden = true
 	}
-	s.Head.Made, s.Head.Readers = time.Now().UTC().Truncate(time.Second), readers
+	s.Head.Made = time.Now().UTC().Truncate(time.Second)
+	s.Head.Readers = readers
 	for _, earlier := range []time.Time{chosen.Made, readLastVersion(s.Dir).lastChoice().Made} { // the clock may have been set back
 		if !s.Head.Made.After(earlier) {
 			s.Head.Made = earlier.Add(time.Second)
@@ -359,7 +363,10 @@ func (x *Index) OpenUnchecked(ctx context.Context, p share.Indexed) (share.Index
 		return share.Indexed{}, err
 	}
 	p.Sealed = &share.Sealed{ID: p.ID, Pin: p.Name, Head: h}
-	p.Name, p.ID, p.Kind, p.Size = h.Name, h.ID, h.Kind, h.Size
+	p.Name = h.Name
+	p.ID = h.ID
+	p.Kind = h.Kind
+	p.Size = h.Size
 	return p, nil
 }
 
@@ -476,7 +483,8 @@ func (x *Index) Collect(ctx context.Context, unneeded func(dir string) bool) (fr
 	dirs, err := fs.Glob(os.DirFS(x.cfg.Dir), "*/"+seal.PinPrefix+"*")
 	for _, name := range dirs {
 		n, failed := x.deleteIfUnneeded(ctx, filepath.Join(x.cfg.Dir, filepath.FromSlash(name)), unneeded)
-		freed, err = freed+n, errors.Join(err, failed)
+		freed += n
+		err = errors.Join(err, failed)
 	}
 	return freed, err
 }

@@ -123,7 +123,8 @@ func (x *Index) OpenVersions(ctx context.Context, versions []share.Indexed) ([]s
 
 // openEachVersion returns the results of Open for each version.
 func (x *Index) openEachVersion(ctx context.Context, versions []share.Indexed) ([]share.Indexed, []error) {
-	opened, errs := make([]share.Indexed, len(versions)), make([]error, len(versions))
+	opened := make([]share.Indexed, len(versions))
+	errs := make([]error, len(versions))
 	var g errgroup.Group
 	g.SetLimit(openParallel)
 	for i, v := range versions {

@@ -97,7 +97,8 @@ func (q *Queue) SetRate(bytesPerSecond int64, now time.Time) {
 
 func (q *Queue) refillBucket(now time.Time) {
 	if q.behind {
-		q.waited, q.behind = now, false
+		q.waited = now
+		q.behind = false
 	}
 	room := q.bucketSize()
 	if now.Sub(q.waited) < Bucket {

@@ -182,7 +182,9 @@ func (q *Queue) dropIdleFlows(now time.Time) {
 		}
 		if idle := now.Sub(f.seat.idle); idle >= idleMax || (f.seat.leaving && idle >= drained) {
 			s.held = withoutItem(s.held, f)
-			f.seat.admitted, f.seat.leaving, f.seat.since = false, false, time.Time{}
+			f.seat.admitted = false
+			f.seat.leaving = false
+			f.seat.since = time.Time{}
 		}
 		if now.Sub(f.seat.idle) >= forgetIdle && !slices.Contains(s.away, f) {
 			delete(q.flows, name)

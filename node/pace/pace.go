@@ -36,11 +36,13 @@ func (p *Pacer) SetRate(bytesPerSecond int64) {
 		for _, given := range p.turns {
 			close(given)
 		}
-		p.queue, p.turns = nil, nil
+		p.queue = nil
+		p.turns = nil
 		p.rate.Store(0)
 		return
 	case p.queue == nil:
-		p.queue, p.turns = limit.New(bytesPerSecond, now), map[*limit.Turn]chan struct{}{}
+		p.queue = limit.New(bytesPerSecond, now)
+		p.turns = map[*limit.Turn]chan struct{}{}
 		if p.Slots {
 			p.queue = limit.NewSlotted(bytesPerSecond, now)
 		}

@@ -435,7 +435,9 @@ func suggestCodeWords(typed string) []string {
 			continue
 		}
 		if d < least {
-			near, others, least = nil, nil, d
+			near = nil
+			others = nil
+			least = d
 		}
 		if w[0] == typed[0] {
 			near = append(near, w)
@@ -450,7 +452,9 @@ func suggestCodeWords(typed string) []string {
 // editDistance returns how many letters must be added, dropped, replaced or swapped with their neighbour to
 // turn a into b. No letter is edited twice.
 func editDistance(a, b []rune) int {
-	before, last, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
+	before := make([]int, len(b)+1)
+	last := make([]int, len(b)+1)
+	row := make([]int, len(b)+1)
 	for j := range last {
 		last[j] = j
 	}

@@ -54,7 +54,8 @@ func appendPeer(b []byte, p peer.AddrInfo, relays bool) []byte {
 	var entries [][]byte
 	for addrs := p.Addrs; len(addrs) > 0 && len(entries) < linkAddrsMax; {
 		entry, used := encodeAddrEntry(addrs, relays)
-		entries, addrs = append(entries, entry), addrs[used:]
+		entries = append(entries, entry)
+		addrs = addrs[used:]
 	}
 	count := byte(len(entries))
 	if key, err := p.ID.ExtractPublicKey(); err == nil && key.Type() == crypto.Ed25519 {
@@ -87,7 +88,8 @@ func encodeAddrEntry(addrs []ma.Multiaddr, relays bool) (entry []byte, used int)
 	used = 1
 	if len(addrs) > 1 && way&entryTCP != 0 {
 		if next, same := encodePlainAddr(addrs[1]); next&entryQUIC != 0 && bytes.Equal(same, at) {
-			way, used = way|next, 2
+			way |= next
+			used = 2
 		}
 	}
 	return append([]byte{way}, at...), used
@@ -260,9 +262,11 @@ func (r *linkReader) readAddrEntry(relays bool) (addrs []ma.Multiaddr) {
 		}
 		addrs = append(addrs, a)
 	case kind&(entryTCP|entryQUIC) != 0 && kind&^(entryTCP|entryQUIC|entryIPv6) == 0:
-		family, size := "ip4", 4
+		family := "ip4"
+		size := 4
 		if kind&entryIPv6 != 0 {
-			family, size = "ip6", 16
+			family = "ip6"
+			size = 16
 		}
 		ip, _ := netip.AddrFromSlice(r.readBytes(size))
 		port := binary.BigEndian.Uint16(r.readBytes(2))

@@ -195,7 +195,8 @@ func composeRunes(runes []rune) []rune {
 		out = append(out, r)
 		last = class
 		if class == 0 {
-			starter, last = len(out)-1, -1
+			starter = len(out) - 1
+			last = -1
 		}
 	}
 	return out

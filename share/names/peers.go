@@ -226,7 +226,8 @@ func ParsePetname(s string) (Petname, error) {
 // IsTypedAlias reports whether text is the name of a device as people type or paste it: in any case, with any kind of
 // apostrophe, and with spaces or quotes around it. It is for p2pshare itself, and may change.
 func IsTypedAlias(text, alias string) bool {
-	text, alias = straightenApostrophes(strings.TrimSpace(text)), straightenApostrophes(strings.TrimSpace(alias))
+	text = straightenApostrophes(strings.TrimSpace(text))
+	alias = straightenApostrophes(strings.TrimSpace(alias))
 	inner, _ := cutQuotes(text)
 	return alias != "" && (strings.EqualFold(text, alias) || strings.EqualFold(inner, alias))
 }

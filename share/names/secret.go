@@ -108,7 +108,8 @@ func splitTokens(text string) (tokens []string) {
 			if end < 0 {
 				end = len(field)
 			}
-			tokens, field = append(tokens, field[:end]), field[end:]
+			tokens = append(tokens, field[:end])
+			field = field[end:]
 		}
 	}
 	return tokens
@@ -220,7 +221,8 @@ func isNoCodeWord(token string) bool { return fullCodeWord(token) == "" }
 // cutTypedNumber returns the number with which the tokens begin. It may have gaps, and letters that look like digits.
 func cutTypedNumber(tokens []string) (number string, rest []string) {
 	for len(tokens) > 0 && (isNumber(tokens[0]) || (strings.Trim(tokens[0], "oli") == "" && isNoCodeWord(tokens[0]))) {
-		number, tokens = number+tokens[0], tokens[1:]
+		number += tokens[0]
+		tokens = tokens[1:]
 	}
 	return number, tokens
 }

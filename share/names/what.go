@@ -152,7 +152,8 @@ func parseWholeWhat(s string) (What, error) {
 			return What{}, fmt.Errorf("%w: \"%s\": %w", ErrBadWhat, EscapeCut(s, WhatShownMax), err)
 		}
 		w, err := ParseLiteral(name)
-		w.Publisher, w.Petname = publisher, petname
+		w.Publisher = publisher
+		w.Petname = petname
 		return w, err
 	}
 	if name, prefix, ok := cutPrefix(s); ok {
@@ -182,7 +183,8 @@ func (w What) AsVersion() (_ What, ok bool) {
 	if !ok || err != nil || w.Group == "" {
 		return w, false
 	}
-	w.Name, w.Prefix = name, prefix
+	w.Name = name
+	w.Prefix = prefix
 	return w, true
 }
 

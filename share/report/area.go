@@ -64,7 +64,9 @@ func (s Share) ScopeOfCopies() *Scope {
 
 // InheritScope returns s with a scope that may have bounds. These become the area and the end of the result.
 func (s Share) InheritScope(scope Scope) Share {
-	s.Scope, s.Area, s.Term.Until = scope.WithoutBounds(), scope.Bounds.Area, scope.Bounds.Until
+	s.Scope = scope.WithoutBounds()
+	s.Area = scope.Bounds.Area
+	s.Term.Until = scope.Bounds.Until
 	return s
 }
 

@@ -82,7 +82,8 @@ func (t *Trail) Note(key string, change func(*Tried)) {
 // Peer is like Note, but for the entry of a peer.
 func (t *Trail) Peer(p peer.ID, change func(*Tried)) {
 	t.Note("\x00"+string(p), func(e *Tried) {
-		e.Source, e.Peer = "peer", p
+		e.Source = "peer"
+		e.Peer = p
 		change(e)
 	})
 }
@@ -104,7 +105,8 @@ func (t *Trail) Reached(n *node.Node, p peer.ID, via node.Via, err error) {
 			e.Error = cmp.Or(e.Error, detailedText(err))
 			return
 		}
-		e.Error, e.Via = "", via
+		e.Error = ""
+		e.Via = via
 		if a := n.AddrOf(p); a != nil {
 			e.Addr = a.String()
 		}
@@ -131,9 +133,17 @@ func (t *Trail) Gave(stats []SourceStat, corrupt []*CorruptError) {
 	for _, s := range stats {
 		switch {
 		case s.Mirror != "":
-			t.Note("\x01"+s.Mirror, func(e *Tried) { e.Source, e.Addr, e.Via, e.Bytes = "mirror", s.Mirror, s.Via, s.Bytes })
+			t.Note("\x01"+s.Mirror, func(e *Tried) {
+				e.Source = "mirror"
+				e.Addr = s.Mirror
+				e.Via = s.Via
+				e.Bytes = s.Bytes
+			})
 		case s.Via == ViaLocal:
-			t.Note("this machine", func(e *Tried) { e.Via, e.Bytes = s.Via, s.Bytes })
+			t.Note("this machine", func(e *Tried) {
+				e.Via = s.Via
+				e.Bytes = s.Bytes
+			})
 		default:
 			t.Peer(s.Peer, func(e *Tried) { e.Bytes = s.Bytes })
 		}
@@ -141,7 +151,11 @@ func (t *Trail) Gave(stats []SourceStat, corrupt []*CorruptError) {
 	for _, bad := range corrupt {
 		why := names.Escape(bad.Reason)
 		if bad.Mirror != "" {
-			t.Note("\x01"+bad.Mirror, func(e *Tried) { e.Source, e.Addr, e.Error = "mirror", bad.Mirror, why })
+			t.Note("\x01"+bad.Mirror, func(e *Tried) {
+				e.Source = "mirror"
+				e.Addr = bad.Mirror
+				e.Error = why
+			})
 		} else {
 			t.Peer(bad.Peer, func(e *Tried) { e.Error = why })
 		}
@@ -151,8 +165,10 @@ func (t *Trail) Gave(stats []SourceStat, corrupt []*CorruptError) {
 // Queried records a request to a peer of a DHT, or its answer. It is for p2pshare itself, and may change.
 func (t *Trail) Queried(q node.DHTQuery) {
 	t.noteStep(SourceDHTPeer, string(q.Distance), func(e *Tried) {
-		e.Peer, e.Distance = q.Server, hex.EncodeToString(q.Distance)
-		e.Answered, e.Count = e.Answered || q.Answered, max(e.Count, q.Referred)
+		e.Peer = q.Server
+		e.Distance = hex.EncodeToString(q.Distance)
+		e.Answered = e.Answered || q.Answered
+		e.Count = max(e.Count, q.Referred)
 	})
 }
 
@@ -166,7 +182,8 @@ func (t *Trail) noteStep(source, id string, change func(*Tried)) {
 	if t == nil {
 		return
 	}
-	key, steps := source+"\x02"+id, 0
+	key := source + "\x02" + id
+	steps := 0
 	t.mu.Lock()
 	for other, e := range t.entries {
 		if e.Source == source && other != key {

@@ -141,7 +141,8 @@ func (m *Meter) Add(bytes int64) {
 		m.recordActivity(m.lastAdded)
 		resumed := m.current.Phase == PhaseQueued || m.current.Phase == PhaseWaiting
 		if resumed {
-			m.current.Phase, m.current.Waits = PhaseFetching, ""
+			m.current.Phase = PhaseFetching
+			m.current.Waits = ""
 		}
 		fetched = m.current.Phase == PhaseFetching
 		return resumed
@@ -271,7 +272,8 @@ func (m *Meter) changeAndReport(change func() (urgent bool)) {
 
 func (m *Meter) measureRates(at time.Time) {
 	m.current.Total = max(m.current.Total, m.current.Done)
-	m.current.Rate, m.current.ETA = m.recent.Rate(at, m.current.Done), 0
+	m.current.Rate = m.recent.Rate(at, m.current.Done)
+	m.current.ETA = 0
 	if m.current.Rate > 0 {
 		m.current.ETA = time.Duration(float64(m.current.Total-m.current.Done) / float64(m.current.Rate) * float64(time.Second))
 	}

@@ -178,7 +178,8 @@ func surroundCauses(err error, causes ...error) (s Sentence) {
 
 // DescribeCause is ErrorText, with the values of err unless that text is shortened. It is for p2pshare itself, and may change.
 func DescribeCause(err error) Sentence {
-	s, text := SentenceOf(err), ErrorText(err)
+	s := SentenceOf(err)
+	text := ErrorText(err)
 	if s.String() != text {
 		return plainWords(text)
 	}

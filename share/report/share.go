@@ -106,7 +106,8 @@ func (c Scope) LimitTo(people ...peer.ID) Scope {
 			others = append(others, p.String())
 		}
 	}
-	c.To, c.Also = people[0], PeerList(strings.Join(others, " "))
+	c.To = people[0]
+	c.Also = PeerList(strings.Join(others, " "))
 	return c
 }
 

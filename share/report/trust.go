@@ -124,7 +124,8 @@ func (t Trust) Meant(w names.What) (names.What, error) {
 	if !ok {
 		return w, fmt.Errorf("%w: %q: %q is neither a device ID nor a contact", names.ErrBadWhat, names.Escape(w.String()), names.Escape(string(w.Petname)))
 	}
-	w.Publisher, w.Petname = friend.Peer, ""
+	w.Publisher = friend.Peer
+	w.Petname = ""
 	return w, nil
 }
 

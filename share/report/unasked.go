@@ -105,7 +105,8 @@ func DescribeAbsent(a node.Absent) (who []string) {
 
 func listAbsences(a node.Absent) (who []Sentence) {
 	if len(a.Bootstrap) > 0 {
-		name, why := names.Escape(BootstrapName(a.Bootstrap[0])), "does not answer"
+		name := names.Escape(BootstrapName(a.Bootstrap[0]))
+		why := "does not answer"
 		if mismatch, ok := errors.AsType[node.KeyMismatch](a.Cause); ok {
 			why = string(mismatch)
 		} else if a.Cause != nil {

@@ -115,7 +115,8 @@ func (h Head) encodeJSON() ([]byte, error) {
 	j := headJSON{V: headVersion, Name: string(h.Name), Kind: h.Kind, Size: h.Size, ID: h.ID,
 		Key: base64.StdEncoding.EncodeToString(h.Key[:]), Made: h.Made.UTC().Truncate(time.Second), Original: h.Original.String()}
 	if h.Kind == names.KindDir {
-		j.Index, j.Attrs = h.Index[:], h.Attrs[:]
+		j.Index = h.Index[:]
+		j.Attrs = h.Attrs[:]
 	}
 	for _, id := range h.Readers {
 		j.Readers = append(j.Readers, id.String())
@@ -191,7 +192,8 @@ func decodeHead(data []byte) (Head, error) {
 		if len(j.Index) != 2 || len(j.Attrs) != 2 {
 			return Head{}, fmt.Errorf("%w: a folder without an index", ErrBadHead)
 		}
-		h.Index, h.Attrs = [2]int64(j.Index), [2]int64(j.Attrs)
+		h.Index = [2]int64(j.Index)
+		h.Attrs = [2]int64(j.Attrs)
 	}
 	for _, text := range j.Readers {
 		id, err := peer.Decode(text)

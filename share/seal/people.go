@@ -60,7 +60,8 @@ func edwardsToMontgomery(point []byte) (u []byte, ok bool) {
 	b := slices.Clone(point)
 	b[len(b)-1] &= 0x7f // the highest bit is the sign of x
 	slices.Reverse(b)
-	y, one := new(big.Int).SetBytes(b), big.NewInt(1)
+	y := new(big.Int).SetBytes(b)
+	one := big.NewInt(1)
 	inverse := new(big.Int).ModInverse(new(big.Int).Sub(one, y), fieldPrime)
 	if inverse == nil {
 		return nil, false

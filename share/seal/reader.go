@@ -56,11 +56,13 @@ func (r *ReaderAt) ReadAt(p []byte, offset int64) (n int, err error) {
 		return 0, errors.New("seal: negative offset")
 	}
 	for n < len(p) && offset < r.Size() {
-		index, skip := offset/SegmentLen, int(offset%SegmentLen)
+		index := offset / SegmentLen
+		skip := int(offset % SegmentLen)
 		length := r.segments.plainLen(index)
 		var got int
 		if skip == 0 && len(p)-n >= length {
-			got, err = length, r.readWholeSegment(p[n:n:n+length], index)
+			got = length
+			err = r.readWholeSegment(p[n:n:n+length], index)
 		} else {
 			got, err = r.readPartOfSegment(p[n:], index, skip)
 		}
@@ -94,7 +96,8 @@ func (r *ReaderAt) readPartOfSegment(p []byte, index int64, skip int) (int, erro
 		if err != nil {
 			return 0, err
 		}
-		s.index, s.plain = index, plain
+		s.index = index
+		s.plain = plain
 	}
 	return copy(p, s.plain[skip:]), nil
 }

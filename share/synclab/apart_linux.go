@@ -40,7 +40,8 @@ func (w *World) reunite(m *machine) {
 		if w.areApart(m, other) {
 			delete(w.apart, [2]*machine{m, other})
 			delete(w.apart, [2]*machine{other, m})
-			m.unreported, other.unreported = nil, nil
+			m.unreported = nil
+			other.unreported = nil
 			m.simulated().SetApart(other.Device, false)
 			w.record(m, "reaches %s again", other.Name)
 		}

@@ -85,7 +85,8 @@ func (w *World) checkStep() {
 		if m.gone {
 			continue
 		}
-		items, seen := m.look(), map[uint64]item{}
+		items := m.look()
+		seen := map[uint64]item{}
 		for local, it := range items {
 			w.checkIsOwnSecret(m, local)
 			w.checkIsNoMoreOpen(m, local, it)
@@ -112,7 +113,9 @@ func (w *World) checkGoodNews() {
 		}
 		w.Pause(min(time.Millisecond<<min(answers, 5), 25*time.Millisecond))
 		if now := w.findFalseGoodNews(); now != lie {
-			lie, began, answers = now, time.Now(), 0
+			lie = now
+			began = time.Now()
+			answers = 0
 		}
 	}
 }
@@ -153,7 +156,9 @@ func (m *machine) summarize() (folder sums, files, size int64) {
 		if it.mode.IsDir() {
 			folder[local] = noFile
 		} else if !isSecret(local) {
-			folder[local], files, size = hashBytes(fmt.Append(nil, it.text, it.size)), files+1, size+it.size
+			folder[local] = hashBytes(fmt.Append(nil, it.text, it.size))
+			files++
+			size += it.size
 		}
 	}
 	return folder, files, size
@@ -202,7 +207,10 @@ func (w *World) checkQuietPhase() {
 	clear(w.brought)
 	clear(w.chmodded)
 	clear(w.restored)
-	w.agreed, w.precious, w.moved, w.deleted = present, map[text]bool{}, map[text]bool{}, map[text]*machine{}
+	w.agreed = present
+	w.precious = map[text]bool{}
+	w.moved = map[text]bool{}
+	w.deleted = map[text]*machine{}
 }
 
 var copyMarks = regexp.MustCompile(` \([^/)]*\)`)

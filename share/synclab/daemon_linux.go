@@ -126,7 +126,8 @@ func (w *World) joinAgain(m *machine) {
 		w.startMachine(m)
 		m.setClock(inviter.clockError) // a code lasts for an hour
 		m.Join(inviter.Device)
-		m.left, m.joins = false, true
+		m.left = false
+		m.joins = true
 		maps.DeleteFunc(w.deleted, func(_ text, by *machine) bool { return by == m })
 		w.forgetChmods(m)
 		w.record(m, "joins by a code of %s", inviter.Name)

@@ -52,7 +52,8 @@ func (w *World) fillDisks(m *machine) {
 // saveTooLargeFile lets another person save a film for which a machine has no room.
 func (w *World) saveTooLargeFile(m *machine) {
 	w.breakDisks(m, func() func() {
-		m.full, m.tight = true, true
+		m.full = true
+		m.tight = true
 		m.SetRoom(m.Disk, w.TightRoom)
 		w.noteFault(m, "tight disks")
 		return func() { w.enlargeDisks(m) }
@@ -214,7 +215,8 @@ func copyTree(t testing.TB, from, to string) {
 // makeBackups copies the folders and data directories while the daemons run. It first deletes the old versions, as a person may.
 func (w *World) makeBackups() {
 	for _, m := range w.machines {
-		resume, backup := m.Halt(), w.t.TempDir()
+		resume := m.Halt()
+		backup := w.t.TempDir()
 		old, _ := filepath.Glob(m.path(disk.OldDir + "/[^.]*"))
 		for _, dir := range old {
 			for _, name := range listSecrets(dir) {
@@ -233,7 +235,8 @@ func (w *World) makeBackups() {
 func (w *World) restoreBackup(m *machine) {
 	m = w.chooseUnlucky(m)
 	w.endFault(m)
-	which, backup := pickOne(w.Rand, []string{"folder", "home", "folder and home"}), w.IntN(len(m.backups))
+	which := pickOne(w.Rand, []string{"folder", "home", "folder and home"})
+	backup := w.IntN(len(m.backups))
 	if strings.Contains(which, "home") {
 		m.Kill()
 		m.outdated = true

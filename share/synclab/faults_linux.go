@@ -118,7 +118,9 @@ func (w *World) endFault(m *machine) {
 	if repair := m.repair; repair != nil {
 		m.repair = nil
 		repair()
-		m.full, m.tight, m.gone = false, false, false
+		m.full = false
+		m.tight = false
+		m.gone = false
 		w.record(m, "is repaired")
 	}
 }
@@ -153,7 +155,8 @@ func (w *World) settleAndCheck() {
 	if !w.t.Failed() && w.step < w.Rounds*w.Steps {
 		w.makeBackups()
 	}
-	w.unlucky, w.emptied = nil, false
+	w.unlucky = nil
+	w.emptied = false
 }
 
 // awaitAnswering waits until there is no complaint. Meanwhile people answer questions, and the checks of each step go on.

@@ -19,7 +19,8 @@ func (w *followWorld) awaitFollowers() {
 	published := w.publisher.readFolder()
 	for _, m := range w.followers {
 		w.await(func() string {
-			s, folder := m.simulated().ReadFollowed(), m.readFolder()
+			s := m.simulated().ReadFollowed()
+			folder := m.readFolder()
 			w.checkNothingIsTaken(m, folder)
 			if s.State == share.FollowAsking && m.held == nil {
 				w.record(m.machine, "accepts %q", s.Problem)

@@ -154,7 +154,8 @@ func (w *followWorld) makePrivate(local string) {
 // loseMostFiles takes the photos out of the publisher's folder. New ones arrive while the followers ask. In the end, the photos return, or
 // people accept.
 func (w *followWorld) loseMostFiles() {
-	before, away := w.publisher.readFolder(), filepath.Join(w.publisher.Disk, fmt.Sprint("away-", w.step))
+	before := w.publisher.readFolder()
+	away := filepath.Join(w.publisher.Disk, fmt.Sprint("away-", w.step))
 	if 3*len(listTexts(w.publisher.path(photosDir))) <= 2*len(w.publisher.listFiles()) {
 		return
 	}
@@ -237,7 +238,8 @@ func (w *followWorld) changeWhileApart(m *follower, local string) {
 
 // changeAtFollower deletes, edits or damages a file that a follower has got from the publisher.
 func (w *followWorld) changeAtFollower(m *follower, local string) {
-	change, n := ownChange{was: hashFile(m.path(local))}, readText(m.path(local))
+	change := ownChange{was: hashFile(m.path(local))}
+	n := readText(m.path(local))
 	cure := func() {}
 	switch w.IntN(5) {
 	case 0, 1:

@@ -48,7 +48,8 @@ func (w *World) saveNote(m *machine, local string, size int) {
 
 // changeAnyFile adds, edits or renames a file, or renames a directory.
 func (w *World) changeAnyFile(m *machine) {
-	entry, unused := pickOne(w.Rand, m.listEntries()), fmt.Sprint("new-", w.IntN(1e6))
+	entry := pickOne(w.Rand, m.listEntries())
+	unused := fmt.Sprint("new-", w.IntN(1e6))
 	switch k := w.IntN(4); {
 	case k == 0:
 		w.saveNote(m, unused, 0)

@@ -83,7 +83,8 @@ func (w *requestWorld) undoAfterWeekend(m *machine, local string) {
 	w.passDays(2 * oneDay)
 	w.startAll()
 	w.awaitSameFolder()
-	before, others := w.noteMoment(m), w.listOthers(m)
+	before := w.noteMoment(m)
+	others := w.listOthers(m)
 	room := w.photoSize*5/4 + w.IntN(2*w.photoSize)
 	for _, other := range others {
 		other.SetRoom(other.Disk, int64(room))
@@ -124,13 +125,16 @@ func (w *requestWorld) expectTextsOf(q quietMoment) {
 	clear(w.alive)
 	for local := range q.files {
 		n := w.saved[q.sums[local]]
-		w.alive[n], w.askedFor[n], w.lives[n].damaged = true, true, false
+		w.alive[n] = true
+		w.askedFor[n] = true
+		w.lives[n].damaged = false
 	}
 }
 
 // rotPhoto lets a photo rot. Its person then verifies the folder or moves the photo, or another person frees it.
 func (w *requestWorld) rotPhoto(m *machine, local string) {
-	before, n := w.noteMoment(m), readText(m.path(local))
+	before := w.noteMoment(m)
+	n := readText(m.path(local))
 	if !w.rotFile(m, local) {
 		w.checkDamageIsHarmless(n, local, before)
 		return
@@ -163,7 +167,8 @@ func (w *requestWorld) checkVerifyRepairs(m *machine) {
 
 // cutPhoto shortens a photo while the daemon is off, as it is during the check of a disk.
 func (w *requestWorld) cutPhoto(m *machine, local string) {
-	before, n := w.noteMoment(m), readText(m.path(local))
+	before := w.noteMoment(m)
+	n := readText(m.path(local))
 	if w.IntN(2) == 0 {
 		m.Kill()
 	} else {
@@ -182,7 +187,8 @@ func (w *requestWorld) checkDamageIsHarmless(n text, local string, before quietM
 	m := pickOne(w.Rand, w.machines)
 	switch {
 	case maps.Equal(m.readFolder(), before.sums):
-		w.alive[n], w.lives[n].damaged = true, false
+		w.alive[n] = true
+		w.lives[n].damaged = false
 	case w.IntN(3) == 0:
 		w.passDays(w.KeepOld + oneDay)
 		w.awaitSafety(n)

@@ -94,7 +94,8 @@ func (w *World) makeDisposable(m *machine, project string) {
 
 // hideSecret adds a rule to the ignore file of a project or of the folder, and then saves a file that it matches.
 func (w *World) hideSecret(m *machine, project string) {
-	name, rules := fmt.Sprintf("%s%s-%d", secretPrefix, m.Name, w.step), path.Join(pickOne(w.Rand, []string{project, project, "."}), ignoreFile)
+	name := fmt.Sprintf("%s%s-%d", secretPrefix, m.Name, w.step)
+	rules := path.Join(pickOne(w.Rand, []string{project, project, "."}), ignoreFile)
 	f, err := os.OpenFile(m.path(rules), os.O_WRONLY|os.O_CREATE|os.O_APPEND|syscall.O_NONBLOCK, 0o666)
 	if errors.Is(err, syscall.EWOULDBLOCK) { // see createText
 		return
@@ -124,7 +125,8 @@ func (w *World) checkSecretsAreKept(m *machine) {
 	for _, name := range listSecrets(m.Folder) {
 		w.checkIsOwnSecret(m, name)
 	}
-	inFolder, kept := listSecrets(m.path(projects)), []string{}
+	inFolder := listSecrets(m.path(projects))
+	kept := []string{}
 	dirs, err := filepath.Glob(m.path(disk.OldDir + "/yours*")) // a second entry with the same path is in "yours (2)"
 	must(m.t, err)
 	for _, dir := range dirs {

@@ -262,7 +262,8 @@ func (w *World) noteMoved(m *machine, how, from, to string) {
 	for _, local := range slices.Sorted(maps.Keys(items)) {
 		if n := items[local].text; n != 0 && isWithin(local, to) {
 			w.record(m, "%s %d from %s to %s", how, n, from, to)
-			w.moved[n], m.held[n] = true, true
+			w.moved[n] = true
+			m.held[n] = true
 			w.lives[n].noteName(local)
 			delete(w.dead, n) // a restored backup has it until its device has caught up
 			w.noteMode(m, original{text: n}, local)

@@ -34,7 +34,8 @@ func (w *World) keepOpen(m *machine, local string) {
 		_, err := o.Write(append(o.data[:textHead:textHead], make([]byte, len(o.data)-textHead)...))
 		must(m.t, err)
 	}
-	m.open, w.precious[o.text] = append(m.open, o), true
+	m.open = append(m.open, o)
+	w.precious[o.text] = true
 	w.count["open files"]++
 	w.record(m, "opens %d in %s", o.text, local)
 	if from := pickOne(w.Rand, []string{local, filepath.Dir(local), ".", "."}); from != "." {

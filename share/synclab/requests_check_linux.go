@@ -144,7 +144,8 @@ func (w *requestWorld) noteMoment(m *machine) quietMoment {
 	clear(w.alive)
 	for local, sum := range q.sums {
 		if data, err := os.ReadFile(m.path(local)); err == nil {
-			q.files[local], w.alive[w.saved[sum]] = string(data), true
+			q.files[local] = string(data)
+			w.alive[w.saved[sum]] = true
 			if w.saved[sum] == 0 {
 				w.t.Fatalf("step %d: %s has a damaged text in %s", w.step, m.Name, local)
 			}
@@ -205,7 +206,8 @@ func (w *requestWorld) supplyDestroyedTexts(m *machine, q quietMoment) {
 
 // compareParts returns "" if each device has a part of the folder of a moment and counts the rest, and each file is on some device.
 func (w *requestWorld) compareParts(q quietMoment) string {
-	missing, prefix := maps.Clone(q.files), fmt.Sprintf("step %d: after going back to %s,", w.step, q.at.Format("15:04:05.000"))
+	missing := maps.Clone(q.files)
+	prefix := fmt.Sprintf("step %d: after going back to %s,", w.step, q.at.Format("15:04:05.000"))
 	for _, m := range w.machines {
 		for local, sum := range m.readFolder() {
 			if want, ok := q.sums[local]; !ok || sum != want {

@@ -70,8 +70,11 @@ func (w *requestWorld) takeStep(mayDelete bool) {
 			w.endFault(m)
 		}
 	}
-	m, asker, area := pickOne(w.Rand, w.machines), pickOne(w.Rand, w.askers), pickOne(w.Rand, []string{draftsDir, photosDir, photosDir})
-	entry, usual := w.pickEntry(m, area), path.Join(area, pickOne(w.Rand, pathsInArea))
+	m := pickOne(w.Rand, w.machines)
+	asker := pickOne(w.Rand, w.askers)
+	area := pickOne(w.Rand, []string{draftsDir, photosDir, photosDir})
+	entry := w.pickEntry(m, area)
+	usual := path.Join(area, pickOne(w.Rand, pathsInArea))
 	switch k := w.IntN(100); {
 	case mayDelete && w.IntN(3) == 0 && entry != area:
 		defer m.Halt()()
@@ -125,7 +128,8 @@ func (w *requestWorld) saveText(m *machine, local string) {
 	n := text(len(w.saved) + 1)
 	w.saveFile(m, local, w.pickSize(), func() {})
 	if w.alive[n] {
-		w.isDraft[n], w.precious[n] = isWithin(local, draftsDir), false
+		w.isDraft[n] = isWithin(local, draftsDir)
+		w.precious[n] = false
 		m.setTime(local, time.Now().Add(time.Duration(n)*2*time.Minute))
 	}
 }
@@ -164,7 +168,8 @@ func (w *requestWorld) startRequest(m *machine, kind, local string, body Request
 	if !body.DryRun {
 		w.running = append(w.running, r)
 	}
-	body.Kind, body.Path = kind, m.path(local)
+	body.Kind = kind
+	body.Path = m.path(local)
 	go func() {
 		defer close(r.done)
 		r.result, r.err = m.Send(body)
@@ -199,7 +204,8 @@ func (w *requestWorld) freeAtOnce(local string) (r *syncRequest) {
 // disturbRequest often kills the daemon that runs a request, or any daemon. A request stores each of its steps, so the kill follows
 // one of the next writes. A slow request continues beside the next steps.
 func (w *requestWorld) disturbRequest(r *syncRequest) {
-	kills, victim := w.IntN(2) == 0, pickOne(w.Rand, []*machine{r.asker, pickOne(w.Rand, w.machines)})
+	kills := w.IntN(2) == 0
+	victim := pickOne(w.Rand, []*machine{r.asker, pickOne(w.Rand, w.machines)})
 	resume := w.haltInUpdate(r.asker, r.done)
 	if resume == nil {
 		return

@@ -18,7 +18,8 @@ import (
 func (w *World) RunRoutine() {
 	r := &routineWorld{World: w, source: w.machines[0], answers: map[*machine]int{}, files: 1}
 	if w.IntN(4) > 0 {
-		r.files, r.answersMax = 6+w.IntN(4), 1
+		r.files = 6 + w.IntN(4)
+		r.answersMax = 1
 	}
 	r.connect()
 	run := pickOne(w.Rand, []func(){r.passThroughInbox, r.rotateDump, r.rebuildSite})
@@ -154,7 +155,8 @@ func (w *routineWorld) loseAlbum() {
 		w.source.rename(fmt.Sprint("album/", i), fmt.Sprint("album/sorted/photo-", i))
 	}
 	w.awaitCopies()
-	loser, askers := w.source, w.listOthers(w.source)
+	askers := w.listOthers(w.source)
+	loser := w.source
 	if !w.follows {
 		loser = w.machines[w.IntN(2)]
 		askers = []*machine{loser}

@@ -17,7 +17,8 @@ import (
 //  3. with enough room, the devices agree in the end, and have each text that nobody has replaced or deleted, or that an
 //     undo has promised.
 func (w *World) RunTightDisks() {
-	r, ann := w.withRequests(), w.machines[0]
+	r := w.withRequests()
+	ann := w.machines[0]
 	w.beginAlbum(ann, photos)
 	w.joinAll()
 	w.awaitSameFolder()

@@ -32,7 +32,8 @@ func (w *requestWorld) undoLastStep(m *machine, scope string) {
 		w.perhapsAlive[n] = true
 		isRefused := slices.ContainsFunc(result.Problems, func(p share.Problem) bool { return p.Path == local })
 		if !isRefused && w.isWithinReach(m, n) && !w.isReplacedUnheard(m, n) {
-			w.alive[n], w.askedFor[n] = true, true
+			w.alive[n] = true
+			w.askedFor[n] = true
 			w.count["texts that an undo asks for"]++
 			w.record(m, "expects %d in %s", n, local)
 		}

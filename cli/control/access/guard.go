@@ -271,7 +271,8 @@ func authorizationValue(r *http.Request, scheme string) string {
 // GuardMetrics returns the handler for a listener that serves metrics without a token. Requests must name this machine, and
 // must not come from a web page. names are the host names that the user has set.
 func GuardMetrics(l net.Listener, names []string, next http.Handler) http.Handler {
-	hosts, others := localHostHeaders(l), newOtherHosts(l, names)
+	hosts := localHostHeaders(l)
+	others := newOtherHosts(l, names)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// Web pages must not read the metrics, for example by DNS rebinding. Monitoring programs may use any
 		// DNS name of this machine. They are recognized because they do not send Accept-Language. A page can

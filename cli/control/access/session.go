@@ -74,7 +74,8 @@ type session struct {
 func (ss *Sessions) LoadFrom(home, token string) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	ss.token, ss.path = token, filepath.Join(home, SessionsName)
+	ss.token = token
+	ss.path = filepath.Join(home, SessionsName)
 	ss.open, _ = osfile.LoadJSON[[]session](ss.path, api.BodyMax) // after an error, browsers have to log in again
 	ss.open = ss.open[max(0, len(ss.open)-sessionsMax):]
 	for i := range ss.open {
@@ -157,7 +158,8 @@ func (ss *Sessions) LogIn(oldCookie string, now time.Time) (cookie, key string) 
 		i = ss.addSession(cookie)
 	}
 	s := &ss.open[i]
-	s.Seed, s.Until = cmp.Or(s.Seed, newSecret()), now.Add(SessionLife)
+	s.Seed = cmp.Or(s.Seed, newSecret())
+	s.Until = now.Add(SessionLife)
 	ss.saveToDisk()
 	return cookie, ss.deriveKey(*s)
 }
@@ -209,7 +211,8 @@ func (ss *Sessions) FindCookie(r *http.Request, name string) string {
 
 // findByKeyOrPass returns the session of a request, which shows either the session's key or its pass for the requested file.
 func (ss *Sessions) findByKeyOrPass(r *http.Request, now time.Time) (_ session, ok bool) {
-	shown, subject := authorizationValue(r, "Session "), ""
+	shown := authorizationValue(r, "Session ")
+	subject := ""
 	if shown == "" {
 		subject = passSubject(r)
 		if subject == "" {

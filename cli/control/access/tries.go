@@ -41,7 +41,8 @@ func (t *tokenTries) allowsAttemptFrom(remote string, now time.Time) bool {
 }
 
 func (t *tokenTries) recordWrongToken(remote, token string, now time.Time) {
-	from, digest := clientAddrPrefix(remote), sha256.Sum256([]byte(token))
+	from := clientAddrPrefix(remote)
+	digest := sha256.Sum256([]byte(token))
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	known := t.by[from]

@@ -59,7 +59,8 @@ func mediaTypeQuality(accept []string, kind string) (q float64) {
 		if err != nil || match <= closest {
 			continue
 		}
-		closest, q = match, 1
+		closest = match
+		q = 1
 		if text, ok := params["q"]; ok {
 			q, _ = strconv.ParseFloat(text, 64)
 		}
@@ -271,7 +272,8 @@ func On(method, path string, handle http.HandlerFunc) Route {
 // the object has the list in the field with the given name. The list consists of the events of the given kind
 // or, if event is empty, of the lines that are not events.
 func (r Route) Listing(field, event string) Route {
-	r.Object.List, r.Object.Of = field, event
+	r.Object.List = field
+	r.Object.Of = event
 	return r
 }
 

@@ -142,7 +142,8 @@ func (d *door) canJoin(more DoorRequest) bool {
 func (d *door) addPaths(paths []string) {
 	for _, path := range paths {
 		if !slices.Contains(d.Paths, path) {
-			d.Paths, d.lastCall = append(d.Paths, path), time.Now()
+			d.Paths = append(d.Paths, path)
+			d.lastCall = time.Now()
 		}
 	}
 }

@@ -241,7 +241,8 @@ func (f *Folder) Make(dir string) error {
 	if dir == "" {
 		return nil
 	}
-	dir, own := filepath.Clean(dir), filepath.Clean(f.Path())
+	dir = filepath.Clean(dir)
+	own := filepath.Clean(f.Path())
 	isOwn := dir == own || filepath.Dir(dir) == own
 	if err := f.library.CheckMounted(dir); err != nil || !isOwn {
 		return err

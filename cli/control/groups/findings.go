@@ -85,7 +85,8 @@ func judgeQuorum(g *GroupStatus) finding.Kind {
 
 // isPair reports whether a group has two voters, or will have them as soon as a new member has caught up, and expects no third.
 func isPair(members []coord.Member) bool {
-	certain, possible := 0, 0
+	certain := 0
+	possible := 0
 	for _, m := range members {
 		switch {
 		case m.Vote == coord.Voter, m.MayVote && m.AtOnce:
@@ -167,7 +168,8 @@ func (s *Server) findWeakPins(ctx context.Context, g coord.Known, state *GroupSt
 	if err != nil {
 		return weakPins{isUnknown: true}
 	}
-	holdings, idle := cl.Holdings(ctx, withoutOfflineHolders(pins, state)), cl.AnyMemberStoresNothing(ctx)
+	holdings := cl.Holdings(ctx, withoutOfflineHolders(pins, state))
+	idle := cl.AnyMemberStoresNothing(ctx)
 	for _, p := range pins {
 		h := coord.HealthOf(p, holdings[p.ID])
 		one := weakPin{name: p.ID.Short()}

@@ -200,7 +200,8 @@ func (c groupChange) createInvitation(ctx context.Context, done *GroupDone) erro
 		return err
 	}
 	done.Role = cmp.Or(c.req.Role, as.String())
-	done.Token, done.Expires = t.String(), time.Now().Add(ttl).UTC().Truncate(time.Second)
+	done.Token = t.String()
+	done.Expires = time.Now().Add(ttl).UTC().Truncate(time.Second)
 	return nil
 }
 

@@ -138,6 +138,9 @@ func findRecentlyUnpinned(ctx context.Context, cl *coord.Client, what share.What
 		found = found || x.Verified > 0
 		o.Original = cmp.Or(o.Original, x.LastSource.OriginalOf(name))
 	}
-	o.Name, o.ID, o.Kind, o.Size = name, b.ID, b.Kind, b.Size
+	o.Name = name
+	o.ID = b.ID
+	o.Kind = b.Kind
+	o.Size = b.Size
 	return o, found
 }

@@ -160,7 +160,8 @@ func sendPins(ctx context.Context, cl *coord.Client, o pinListing, out *api.Stre
 		if err := o.sendSorted(unsent, out); err != nil {
 			return true, err
 		}
-		unsent, anySent = unsent[:0], true
+		unsent = unsent[:0]
+		anySent = true
 	}
 	return anySent || len(unsent) > 0, o.sendSorted(unsent, out)
 }
@@ -200,9 +201,11 @@ func pinLines(p coord.Pin, holdings map[coord.Peer]coord.Holding, page coord.Pin
 	line := PinLine{ID: p.ID, Kind: share.Kind(p.Kind.String()), Size: p.Size, Replicas: p.Replicas, PinState: pinState(h),
 		Copies: []PinCopy{}, Doubted: p.Unproven, Absent: p.Absent, Unknown: p.Unknown, Lack: p.Lack, By: p.By, Index: p.Index, Stale: how.Stale, Cut: page.Cut}
 	remedy, key := coord.SuggestRemedy(p, h, how.idle)
-	line.Remedy, line.RemedyKey = line.Sentences.Add(remedy), key
+	line.Remedy = line.Sentences.Add(remedy)
+	line.RemedyKey = key
 	if p.Replicas == coord.ReplicasAll {
-		line.Replicas, line.All = p.Wanted, true
+		line.Replicas = p.Wanted
+		line.All = true
 	}
 	for _, c := range p.Copies {
 		x := PinCopy{Peer: c}
@@ -222,7 +225,9 @@ func pinLines(p coord.Pin, holdings map[coord.Peer]coord.Holding, page coord.Pin
 		p.Names = []string{""}
 	}
 	for i, name := range p.Names {
-		line.Name, line.Date, line.Sealed = name, p.DateOf(i).UTC(), how.sealed[share.Name(name)]
+		line.Name = name
+		line.Date = p.DateOf(i).UTC()
+		line.Sealed = how.sealed[share.Name(name)]
 		lines = append(lines, line)
 	}
 	return lines
@@ -247,7 +252,8 @@ func (line *PinLine) addPlacement(p coord.Pin, holdings map[coord.Peer]coord.Hol
 		}
 		line.Holders = append(line.Holders, h)
 	}
-	line.Reserve, line.Scores = p.Reserve, p.Scores
+	line.Reserve = p.Reserve
+	line.Scores = p.Scores
 	switch {
 	case p.Replicas == coord.ReplicasAll:
 		line.Why = "every member that stores replicas"
@@ -339,7 +345,9 @@ func (f *pinsFollowed) sendIfChanged(ctx context.Context, g coord.Known, told *p
 	defer cancel()
 	has := cl.Holdings(asking, pins)
 	now := &PinsNow{Group: g.Name, ID: g.ID.String(), Pins: []PinLine{}, More: max(0, st.Pins-len(pins))}
-	told.index, told.looked, told.copying = st.Applied, time.Now(), false
+	told.index = st.Applied
+	told.looked = time.Now()
+	told.copying = false
 	for _, p := range pins {
 		for _, line := range pinLines(p, has[p.ID], page, how) {
 			now.Pins = append(now.Pins, line)

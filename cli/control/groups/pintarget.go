@@ -29,7 +29,8 @@ func (s *Server) choosePinTarget(ctx context.Context, g coord.Known, cl *coord.C
 	switch {
 	case req.findLocalPath() != "" || filepath.IsAbs(req.What):
 	case len(added) == 1 && isNameOf(added[0], req.What): // downloads may have the same name
-		req.What, req.Path = added[0].Path, ""
+		req.What = added[0].Path
+		req.Path = ""
 	case len(added) == 0:
 		o, found, err := s.findInIndex(ctx, g, cl, req)
 		if found || err != nil {

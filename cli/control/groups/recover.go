@@ -118,7 +118,8 @@ func ParseRecoveryKey(text string) (ed25519.PrivateKey, error) {
 	}
 	alone := true
 	if at := recoveryLabel().FindStringIndex(text); at != nil {
-		text, alone = text[at[1]:], false
+		text = text[at[1]:]
+		alone = false
 	}
 	found := recoveryDigits().FindStringSubmatch(text)
 	if found == nil || (alone && strings.TrimSpace(text) != strings.TrimSpace(found[1])) {

@@ -210,7 +210,8 @@ func (r PinRequest) makeSealedOrder(staged sealed.Staged, out *api.Stream) coord
 		target = coord.PinTarget{Content: coord.PinOptions{Name: old.Name, ID: old.ID, Kind: coord.KindDir, Size: old.Size}, IsInGroup: true}
 	}
 	order := r.makeOrder(target, out)
-	order.Hidden, order.Wait = false, true
+	order.Hidden = false
+	order.Wait = true
 	order.Sealed = &coord.SealedOrder{Path: r.Path, Head: staged.Head, Seen: coord.Expect(old.LogIndex), LeftOut: staged.LeftOut, Progress: out.Progress}
 	return order
 }

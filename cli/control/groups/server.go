@@ -304,7 +304,8 @@ func (s *Server) Measure(gauge func(string, string, float64, ...string)) {
 		if err != nil {
 			continue
 		}
-		leads, stale := st.Leader == coord.Peer(s.cfg.Node.ID().String()), lacksLeader(st, freshness)
+		leads := st.Leader == coord.Peer(s.cfg.Node.ID().String())
+		stale := lacksLeader(st, freshness)
 		gauge("group_leader", "Whether this device leads the group.", Bit[leads], "group", g.Name)
 		gauge("group_stale", "Whether the group is without a leader, as far as is known here.", Bit[stale], "group", g.Name)
 		gauge("group_epoch", "The group's epoch.", float64(st.Epoch), "group", g.Name)

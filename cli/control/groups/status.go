@@ -111,7 +111,8 @@ func (s *Server) All(ctx context.Context) (list []*GroupStatus) {
 // setProblem records why the group can't be asked. It adds the remedy if waiting does not help, as for a removed member.
 func (g *GroupStatus) setProblem(err error) {
 	e := fault.Of(err)
-	g.Problem, g.ProblemKey = e.Message, e.PlainKey()
+	g.Problem = e.Message
+	g.ProblemKey = e.PlainKey()
 	if e.Code != fault.NoQuorum && e.Code != fault.Timeout {
 		g.Hint = e.Hint
 	}
@@ -129,7 +130,9 @@ func (s *Server) pollMembers(ctx context.Context, g coord.Known) *GroupStatus {
 	stopped := false
 	if member, err := s.cfg.Coord.Find(line.ID); err == nil && !g.Follows && member.Err() != nil {
 		e := fault.Of(member.Err())
-		line.Problem, line.ProblemKey, line.Hint = e.Message, e.PlainKey(), e.Hint
+		line.Problem = e.Message
+		line.ProblemKey = e.PlainKey()
+		line.Hint = e.Hint
 		stopped = errors.Is(member.Err(), coord.ErrDiverged)
 		if !stopped {
 			return line
@@ -145,8 +148,15 @@ func (s *Server) pollMembers(ctx context.Context, g coord.Known) *GroupStatus {
 		}
 		return line
 	}
-	line.Epoch, line.Term, line.Leader, line.Index, line.Names, line.Pins = st.Epoch, st.Term, st.Leader, st.Commit, st.Names, st.Pins
-	line.Stale, line.Age, line.Open = lacksLeader(st, f), f.Age.Seconds(), st.Open
+	line.Epoch = st.Epoch
+	line.Term = st.Term
+	line.Leader = st.Leader
+	line.Index = st.Commit
+	line.Names = st.Names
+	line.Pins = st.Pins
+	line.Stale = lacksLeader(st, f)
+	line.Age = f.Age.Seconds()
+	line.Open = st.Open
 	members, _, err := cl.Members(bounded, coord.ReadOptions{Stale: true})
 	if err != nil {
 		line.setProblem(err)
@@ -163,7 +173,9 @@ func (s *Server) pollMembers(ctx context.Context, g coord.Known) *GroupStatus {
 	line.addAliases(s.cfg.Aliases.All())
 	line.LedElsewhere = !stopped && !g.Follows && line.Leader == "" && anyVoterHasLeader(members, answered)
 	if g.Follows && !slices.ContainsFunc(line.Members, func(m GroupMember) bool { return m.Up }) {
-		line.Leader, line.Unreachable, line.Stale = "", true, true
+		line.Leader = ""
+		line.Unreachable = true
+		line.Stale = true
 	}
 	noAdmin := line.areAllAdminsOffline(st.Admins)
 	line.NoAdmin = noAdmin && line.Leader != ""
@@ -191,7 +203,8 @@ func (line *GroupStatus) addAliases(known map[peer.ID]string) {
 }
 
 func (line *GroupStatus) addWarning(key, text string) {
-	line.Warnings, line.WarningsKeys = append(line.Warnings, text), append(line.WarningsKeys, key)
+	line.Warnings = append(line.Warnings, text)
+	line.WarningsKeys = append(line.WarningsKeys, key)
 }
 
 // LedElsewhereText describes a group with GroupStatus.LedElsewhere. An election can cause this for a moment.
@@ -214,11 +227,13 @@ func (line *GroupStatus) addMembers(members []coord.Member, answered map[coord.P
 		own, up := answered[m.Peer]
 		stopped := stopped && m.Peer == self
 		if stopped {
-			own.Applied, up = line.Index, true
+			own.Applied = line.Index
+			up = true
 		}
 		x := GroupMember{Peer: m.Peer, Vote: m.Vote, Waiting: coord.Waiting(members, m), Roles: m.Roles, Up: up, Self: m.Peer == self, Stopped: stopped, DiskFull: own.DiskFull, DiskAway: own.DiskAway, DiskBroken: own.DiskBroken}
 		if x.Self {
-			line.CanInvite, line.CanPin = m.Roles.Has(coord.RoleAdmin), m.Roles.Has(coord.RoleWriter) || m.Vote == coord.Voter
+			line.CanInvite = m.Roles.Has(coord.RoleAdmin)
+			line.CanPin = m.Roles.Has(coord.RoleWriter) || m.Vote == coord.Voter
 		}
 		if x.Waiting != "" {
 			x.WaitingKey = "group.no_vote"

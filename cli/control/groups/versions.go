@@ -53,7 +53,8 @@ type PinVersion struct {
 
 // listPinVersions answers GET /pins/versions. The name is a plain one, or that of a sealed directory.
 func (s *Server) listPinVersions(r *http.Request) (PinVersions, error) {
-	ctx, query := r.Context(), r.URL.Query()
+	ctx := r.Context()
+	query := r.URL.Query()
 	c, g, err := s.findKnownGroup(query.Get("group"))
 	if err != nil {
 		return PinVersions{}, err
@@ -124,7 +125,8 @@ func (s *Server) openSealedVersions(ctx context.Context, g coord.Known, pin shar
 		e := share.Indexed{Group: g.Name, Name: pin, ID: v.ID, IsEarlier: !v.IsCurrent}
 		for _, member := range slices.Concat(v.Copies, v.Damaged) {
 			if id, err := peer.Decode(string(member)); err == nil {
-				e.Copies, e.Holders = append(e.Copies, id), append(e.Holders, peer.AddrInfo{ID: id})
+				e.Copies = append(e.Copies, id)
+				e.Holders = append(e.Holders, peer.AddrInfo{ID: id})
 			}
 		}
 		entries = append(entries, e)

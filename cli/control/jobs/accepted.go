@@ -73,7 +73,8 @@ func newOfferDownload(o share.Offer, dir string) *transfer {
 		t.what.Name = o.Items[0].Name
 	}
 	if o.Count != 1 {
-		t.what.Name, t.req.Target = share.Name(offerTitle(o)), dir
+		t.what.Name = share.Name(offerTitle(o))
+		t.req.Target = dir
 	}
 	return t
 }

@@ -40,7 +40,8 @@ func (s *Server) listActivity(r *http.Request) ([]share.Activity, error) {
 	for _, a := range rows {
 		for i, item := range a.Items {
 			if folder.IsSentCopy(item.Path) { // the user's own file is elsewhere
-				a.Items[i].Path, a.Items[i].Gone = "", false
+				a.Items[i].Path = ""
+				a.Items[i].Gone = false
 			}
 		}
 	}

@@ -138,7 +138,8 @@ func (r *requestReceiver) recordUpload(name string, file *api.Received, err erro
 	delete(r.missing, u)
 	r.received.Items++
 	r.received.Size += file.Size
-	r.received.From, r.received.Alias = file.From, ""
+	r.received.From = file.From
+	r.received.Alias = ""
 	r.out.Note("saved " + share.Escape(file.Path) + " from " + file.From)
 }
 
@@ -235,7 +236,8 @@ func (r *requestReceiver) runDownload(ctx context.Context, o share.Offer) {
 	if err == nil {
 		r.received.Items += max(1, o.Count) // a text counts, too
 		r.received.Size += o.Size
-		r.received.From, r.received.Alias = o.From.String(), o.Alias
+		r.received.From = o.From.String()
+		r.received.Alias = o.Alias
 		if partial {
 			r.partial[o.From] = true
 		}
@@ -253,7 +255,10 @@ func (r *requestReceiver) reportProgress(id string, p share.Progress) {
 	if len(r.progress) > 1 {
 		p = share.Progress{Phase: share.PhaseFetching}
 		for _, one := range r.progress {
-			p.Done, p.Total, p.Rate, p.ETA = p.Done+one.Done, p.Total+one.Total, p.Rate+one.Rate, max(p.ETA, one.ETA)
+			p.Done += one.Done
+			p.Total += one.Total
+			p.Rate += one.Rate
+			p.ETA = max(p.ETA, one.ETA)
 		}
 	}
 	r.out.Progress(p)

@@ -30,12 +30,16 @@ type AgainRequest struct {
 }
 
 func (a AgainRequest) applyTo(r GetRequest) GetRequest {
-	r.Force, r.Any, r.AcceptChange = r.Force || a.Force, r.Any || a.Any, r.AcceptChange || a.AcceptChange
+	r.Force = r.Force || a.Force
+	r.Any = r.Any || a.Any
+	r.AcceptChange = r.AcceptChange || a.AcceptChange
 	if a.Dir != "" {
-		r.Dir, r.Target = a.Dir, ""
+		r.Dir = a.Dir
+		r.Target = ""
 	}
 	if a.Target != "" {
-		r.Dir, r.Target = "", a.Target
+		r.Dir = ""
+		r.Target = a.Target
 	}
 	if !a.Pick.IsZero() {
 		r.Pick = a.Pick
@@ -110,7 +114,11 @@ func (ts *transfers) restoreFailed(t *transfer, r recordedTransfer) {
 	}
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
-	t.failure, t.name, t.content, t.path, t.beside = r.Failed, r.Name, r.Content, r.Path, r.Beside
+	t.failure = r.Failed
+	t.name = r.Name
+	t.content = r.Content
+	t.path = r.Path
+	t.beside = r.Beside
 }
 
 // removePartialIfRequested deletes the partial files of t if the user has cancelled t and asked for their deletion.
@@ -118,7 +126,8 @@ func (ts *transfers) restoreFailed(t *transfer, r recordedTransfer) {
 // was made before a restart.
 func (s *Server) removePartialIfRequested(t *transfer, paths ...string) (wasRequested bool) {
 	s.transfers.mu.Lock()
-	remove, last := t.remove, cmp.Or(t.saving, t.describeTransfer().Path)
+	remove := t.remove
+	last := cmp.Or(t.saving, t.describeTransfer().Path)
 	s.transfers.mu.Unlock()
 	if !remove {
 		return false
@@ -177,7 +186,9 @@ func (s *Server) retryUntilDone(ctx context.Context, t *transfer, attempt func(c
 // earlier if this machine moves to another network or a user changes t. If the offer changes, it returns
 // early too, but not before retryMin. The result is false if there must not be another attempt.
 func (s *Server) awaitRetry(ctx context.Context, t *transfer, err error, wait time.Duration, moved <-chan struct{}) (tryAgain bool) {
-	asked, soonest, latest := s.transfers.markWaiting(t, err), time.After(retryMin), time.After(wait)
+	asked := s.transfers.markWaiting(t, err)
+	soonest := time.After(retryMin)
+	latest := time.After(wait)
 	for news := false; !news || soonest != nil; {
 		var changed <-chan struct{}
 		if t.offer.ID != "" {
@@ -209,7 +220,9 @@ func (s *Server) awaitRetry(ctx context.Context, t *transfer, err error, wait ti
 func (ts *transfers) markWaiting(t *transfer, cause error) (changed <-chan struct{}) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
-	t.progress.Phase, t.progress.Rate, t.progress.ETA = share.PhaseWaiting, 0, 0
+	t.progress.Phase = share.PhaseWaiting
+	t.progress.Rate = 0
+	t.progress.ETA = 0
 	t.obstacle = fault.Of(cause)
 	if t.obstacle.Code == fault.Unreachable || t.obstacle.Code == fault.NoAnswer {
 		t.obstacle = nil

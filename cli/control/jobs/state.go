@@ -93,7 +93,9 @@ func (ts *transfers) add(t *transfer) error {
 		ts.last = max(ts.last, n)
 	}
 	t.state = cmp.Or(t.state, TransferRunning)
-	t.name, t.content, t.path = t.what.Name, t.what.ID, t.req.Target
+	t.name = t.what.Name
+	t.content = t.what.ID
+	t.path = t.req.Target
 	ts.list = append(ts.list, t)
 	return nil
 }
@@ -111,13 +113,17 @@ func (ts *transfers) dropTransfer(t *transfer) (wasListed bool) {
 func (ts *transfers) recordEnd(t *transfer, got share.Got, err error) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
-	t.state, t.path, t.savedDir = TransferDone, cmp.Or(got.Path, t.saving), got.Kind == share.KindDir
-	t.edited, t.asideIn = got.Edited.Count, got.SetAsideIn
+	t.state = TransferDone
+	t.path = cmp.Or(got.Path, t.saving)
+	t.savedDir = got.Kind == share.KindDir
+	t.edited = got.Edited.Count
+	t.asideIn = got.SetAsideIn
 	if t.content.IsZero() { // the content of an offer is known only after the download
 		t.content = got.ID
 	}
 	if err != nil {
-		t.state, t.failure = TransferFailed, fault.Of(err)
+		t.failure = fault.Of(err)
+		t.state = TransferFailed
 		if t.req.Detached && slices.Contains([]string{"exists", "in_the_way"}, t.failure.Kind) && got.Path != "" {
 			t.beside = cmp.Or(t.failure.Beside, share.FreeBeside(got.Path))
 		}
@@ -172,7 +178,9 @@ func (ts *transfers) recordSavedPath(t *transfer, path string) (changed bool) {
 func (ts *transfers) beginAttemptWhenUnpaused(ctx context.Context, t *transfer) (context.Context, context.CancelCauseFunc, error) {
 	for {
 		ts.mu.Lock()
-		state, cancelled, changed := t.state, t.cancelled, t.changed.Next()
+		changed := t.changed.Next()
+		state := t.state
+		cancelled := t.cancelled
 		if state == TransferRunning && !cancelled {
 			ctx, stop := context.WithCancelCause(ctx)
 			t.stop = stop
@@ -214,12 +222,15 @@ func (ts *transfers) changeState(op string, req TransferRequest) (*TransferChang
 	case !t.isActive():
 		return nil, fault.Errorf(fault.Usage, "transfer %s has already ended", id)
 	case op == "cancel":
-		t.cancelled, t.remove, cause = true, req.Remove, errCancelled
+		t.cancelled = true
+		t.remove = req.Remove
+		cause = errCancelled
 	case op == "pause" && t.req.Stream:
 		return nil, fault.Errorf(fault.Refused, "transfer %s is a stream and can't be paused", id).
 			WithHint("stop the program that reads it, or cancel the transfer")
 	case op == "pause":
-		t.state, cause = TransferPaused, errPaused
+		t.state = TransferPaused
+		cause = errPaused
 	case op == "resume":
 		t.state = TransferRunning
 	default:
@@ -228,7 +239,8 @@ func (ts *transfers) changeState(op string, req TransferRequest) (*TransferChang
 	if cause != nil && t.stop != nil {
 		t.stop(cause)
 	}
-	t.progress.Rate, t.progress.ETA = 0, 0
+	t.progress.Rate = 0
+	t.progress.ETA = 0
 	t.changed.Ring()
 	changed := &TransferChanged{ID: id, State: t.state}
 	if t.cancelled {
@@ -242,7 +254,8 @@ func (ts *transfers) withProgressTracking(t *transfer, o share.GetOptions) share
 	tell := o.Progress
 	o.Progress = func(p share.Progress) {
 		ts.mu.Lock()
-		t.progress, t.obstacle = p, nil
+		t.progress = p
+		t.obstacle = nil
 		t.hasData = t.hasData || (p.Phase == share.PhaseFetching && p.Done > 0)
 		ts.mu.Unlock()
 		if tell != nil {
@@ -252,7 +265,8 @@ func (ts *transfers) withProgressTracking(t *transfer, o share.GetOptions) share
 	o.Resolved = func(name share.Name, id content.ID) {
 		ts.mu.Lock()
 		defer ts.mu.Unlock()
-		t.name, t.content = name, id
+		t.name = name
+		t.content = id
 	}
 	return o
 }
@@ -289,14 +303,19 @@ func (t *transfer) describeTransfer() *Transfer {
 		line.Path = filepath.Join(t.req.Dir, filepath.Base(string(t.name)))
 	}
 	if t.state != TransferRunning {
-		line.Rate, line.ETA, line.Phase, line.Waits = 0, 0, "", ""
+		line.Rate = 0
+		line.ETA = 0
+		line.Phase = ""
+		line.Waits = ""
 		for i := range line.Sources {
 			line.Sources[i].Rate = 0
 		}
 	}
 	if t.state == TransferDone {
-		line.Done, line.IsDir = line.Total, t.savedDir
-		line.Edited, line.SetAsideIn = t.edited, t.asideIn
+		line.Done = line.Total
+		line.IsDir = t.savedDir
+		line.Edited = t.edited
+		line.SetAsideIn = t.asideIn
 	}
 	line.Tally = t.tally
 	return line

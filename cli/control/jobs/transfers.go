@@ -77,7 +77,8 @@ type GetRequest struct {
 // WithPathSplitOff moves the end of What to Path if it is a path in a directory; see api.SplitOffPath.
 func (r GetRequest) WithPathSplitOff() GetRequest {
 	if what, inside := api.SplitOffPath(r.What); inside != "" && !r.Literal {
-		r.What, r.Path = what, strings.TrimSuffix(inside+"/"+r.Path, "/")
+		r.What = what
+		r.Path = strings.TrimSuffix(inside+"/"+r.Path, "/")
 	}
 	return r
 }

@@ -154,7 +154,8 @@ func (t *linkLoads) serveAndRecord(w http.ResponseWriter, r *http.Request, f fun
 		r.Header.Del("Range")
 	}
 	w.Header().Set("Connection", "close")
-	counted, number := &loadWriter{ResponseWriter: w}, t.requests.Add(1)
+	counted := &loadWriter{ResponseWriter: w}
+	number := t.requests.Add(1)
 	whole := false
 	t.unrecorded.Add(1)
 	end := func() {
@@ -199,7 +200,8 @@ func (t *linkLoads) countBytesOfIncomplete(n int, size int64) map[netip.Addr]int
 	defer t.mu.Unlock()
 	sent := map[netip.Addr]int64{}
 	for from, g := range t.by {
-		item, bytes := g.items[n], g.items[n].picked
+		item := g.items[n]
+		bytes := g.items[n].picked
 		for _, r := range item.got {
 			bytes += r.end - r.first
 		}
@@ -269,7 +271,8 @@ func (t *linkLoads) updateLoad(from netip.Addr, allFiles int, change func(*linkL
 	hasEachFile := allFiles > 0 && g.pick.Count >= allFiles
 	lacksItem := slices.ContainsFunc(g.items, func(i loadedItem) bool { return !i.whole })
 	if hasEachFile || !lacksItem {
-		g.told, g.files = true, nil
+		g.told = true
+		g.files = nil
 	} else if g.pick != before {
 		return g.pick, false
 	}
@@ -281,7 +284,8 @@ func (t *linkLoads) updateLoad(from netip.Addr, allFiles int, change func(*linkL
 // then have the bytes before that point. The later request may end first, because a lost connection is noticed late.
 func (i *loadedItem) addRange(r sentRange, size int64) {
 	for _, other := range i.recent {
-		earlier, later := other, r
+		earlier := other
+		later := r
 		if later.number < earlier.number {
 			earlier, later = later, earlier
 		}

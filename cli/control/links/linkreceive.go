@@ -142,7 +142,9 @@ func (l *servedLink) saveUploadedFile(r *http.Request, name string, in io.Reader
 }
 
 func (l *servedLink) refuseFile(w http.ResponseWriter, r *http.Request, err error) {
-	in, status, why := preferredLanguageTexts(r), fault.Of(err).Code.Status(), fault.OneLine(fault.Of(err).Message)
+	in := preferredLanguageTexts(r)
+	status := fault.Of(err).Code.Status()
+	why := fault.OneLine(fault.Of(err).Message)
 	switch {
 	case errors.Is(err, errLinkFull):
 		why = in.Say("noMoreFiles")

@@ -41,7 +41,9 @@ func (l *servedLink) pageView(r *http.Request) *linkView {
 	v := &linkView{Texts: in, Opened: true, Offered: l.offer != "", From: escapeForPage(l.from), Text: l.text, More: max(0, len(l.items)-linkItemsShown),
 		Expires: l.expires.Format(in.Say("dayAndTime")),
 		Receive: l.req.Receive != "", Sent: r.URL.Query().Get("sent") != "", Max: l.req.ReceiveBytes, MaxSize: in.Size(l.req.ReceiveBytes)}
-	sum, known, dirs := int64(0), true, false
+	sum := int64(0)
+	known := true
+	dirs := false
 	items := l.listCurrentItems()
 	for n, m := range items {
 		sum += m.Size
@@ -113,7 +115,8 @@ func (l *servedLink) listPagePeers() string {
 // page's script and other programs get them as plain text.
 func (l *servedLink) respondWithNotice(w http.ResponseWriter, r *http.Request, status int, title, notice string, values ...string) {
 	in := preferredLanguageTexts(r)
-	title, notice = in.Say(title), in.Say(notice, values...)
+	title = in.Say(title)
+	notice = in.Say(notice, values...)
 	if r.Method == http.MethodPut || r.URL.Path == "/takes" || l.isFromProgram(r) {
 		http.Error(w, title+" "+notice, status)
 		return

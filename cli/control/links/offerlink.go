@@ -29,7 +29,8 @@ import (
 // OpenOfferLink returns an error if this machine has no private address. The offer then works without a link.
 func (s *Server) OpenOfferLink(o OfferLink) (l *servedLink, err error) {
 	l = s.newLink(o.Expires)
-	l.items, l.text, l.from, l.offer = withUniqueNames(o.Items), o.Text, s.Cfg.Alias(), o.Offer
+	l.items, l.text, l.from = withUniqueNames(o.Items), o.Text, s.Cfg.Alias()
+	l.offer = o.Offer
 	l.taken = newLinkLoads(max(1, len(o.Items)), o.Taken)
 	port := 0
 	if o.URL != "" {
@@ -38,7 +39,9 @@ func (s *Server) OpenOfferLink(o OfferLink) (l *servedLink, err error) {
 		if err != nil || len(token) != len(l.token) {
 			return nil, fault.Errorf(fault.Usage, "that is not the link of an offer")
 		}
-		o.Address, port, l.token = at.Addr().String(), int(at.Port()), token
+		o.Address = at.Addr().String()
+		port = int(at.Port())
+		l.token = token
 	}
 	if err := l.listenAndAddRoutes(o.Address, port); err != nil {
 		return nil, err
@@ -82,7 +85,8 @@ func withUniqueNames(items []share.Meant) []share.Meant {
 
 // serveItem serves an item by its number. /file serves the first one, which is the only item of most links.
 func (l *servedLink) serveItem(w http.ResponseWriter, r *http.Request) {
-	n, base := 0, "/file"
+	n := 0
+	base := "/file"
 	var err error
 	if at := r.PathValue("n"); at != "" {
 		n, err = strconv.Atoi(at)
@@ -104,7 +108,8 @@ func (l *servedLink) serveEntry(w http.ResponseWriter, r *http.Request, base str
 	m := found.Item
 	q := r.URL.Query()
 	isFile := false // as opposed to the page of a directory
-	files, size := fileSizes{}, int64(0)
+	files := fileSizes{}
+	size := int64(0)
 	isWritten := false // also true for an archive that lacks files
 	answer := func(w http.ResponseWriter) {
 		c := l.configureGateway(base)
@@ -121,7 +126,8 @@ func (l *servedLink) serveEntry(w http.ResponseWriter, r *http.Request, base str
 		g.items[n].picked += sent.end - sent.first
 	}
 	noteDownload := func(g *linkLoad, sent sentRange, whole bool) {
-		isArchive, isComplete := q.Get("format") == "zip", whole && sent.confirmed
+		isArchive := q.Get("format") == "zip"
+		isComplete := whole && sent.confirmed
 		switch {
 		case m.Kind != share.KindDir:
 			g.items[n].addRange(sent, m.Size)
@@ -187,7 +193,8 @@ func (l *servedLink) countFiles(ctx context.Context) (count int) {
 
 func (l *servedLink) serveArchive(w http.ResponseWriter, r *http.Request) {
 	name := share.Name("p2pshare " + l.made.Format("2006-01-02 15.04") + ".zip")
-	files, c := fileSizes{}, l.configureGateway("")
+	files := fileSizes{}
+	c := l.configureGateway("")
 	c.Packed = func(name string, file share.Entry) { files[name] = file.Size }
 	if l.isFromProgram(r) { // a browser shows the text on the page
 		c.Message = l.text
@@ -229,7 +236,10 @@ func (l *servedLink) newGateway(base string) *gateway.Gateway {
 func (l *servedLink) configureGateway(base string) gateway.Config {
 	c := l.contents
 	c.Made = l.made
-	c.Base, c.PagePolicy, c.Scripts, c.OnlyLocal = base, contentSecurityPolicy(), true, l.path != "" || l.offer != ""
+	c.Base = base
+	c.PagePolicy = contentSecurityPolicy()
+	c.Scripts = true
+	c.OnlyLocal = l.path != "" || l.offer != ""
 	return c
 }
 
@@ -276,7 +286,9 @@ func (l *servedLink) respondEnded(w http.ResponseWriter, r *http.Request) {
 		l.respondWithNotice(w, r, http.StatusGone, "noLongerShared", "askForIt")
 		return
 	}
-	title, notice, from := "linkEnded", "askForAnother", escapeForPage(l.from)
+	title := "linkEnded"
+	notice := "askForAnother"
+	from := escapeForPage(l.from)
 	if l.hasCookie(r) {
 		if at, err := netip.ParseAddrPort(r.RemoteAddr); err == nil && l.taken.hasDownloadedAll(at.Addr()) {
 			title = "alreadyHave"
@@ -318,7 +330,10 @@ func (s *Server) serveOfferAsLink(ctx context.Context, g *errgroup.Group, o shar
 			return "", err
 		}
 	}
-	link.Items, link.Offer, link.Text, link.Expires = items, o.ID, o.Text, o.Expires
+	link.Items = items
+	link.Offer = o.ID
+	link.Text = o.Text
+	link.Expires = o.Expires
 	link.Taken = func(from netip.Addr) {
 		s.Cfg.Contents.Library.OfferLoaded(o.ID, from.String()) // ignore the error: the offer may have ended already
 	}
@@ -327,7 +342,8 @@ func (s *Server) serveOfferAsLink(ctx context.Context, g *errgroup.Group, o shar
 		return "", err
 	}
 	ctx, l.stop = context.WithCancel(ctx)
-	l.isRequest, l.listOffered = o.Receive, s.newItemLister(ctx, l, o)
+	l.isRequest = o.Receive
+	l.listOffered = s.newItemLister(ctx, l, o)
 	l.uploaded = func(name string, file *api.Received, err error) { s.reportUpload(o.ID, name, file, err) }
 	l.taken.countFiles = sync.OnceValue(func() int { return l.countFiles(ctx) })
 	l.taken.picked = func(from netip.Addr, picked share.OfferPick) {

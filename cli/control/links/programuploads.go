@@ -57,7 +57,8 @@ func (l *servedLink) receiveFromProgram(w http.ResponseWriter, r *http.Request, 
 
 // receiveForRequest saves a file for a guest that holds a use. The guest keeps the use until its batch is complete.
 func (l *servedLink) receiveForRequest(w http.ResponseWriter, r *http.Request, name string, release func(keep time.Duration)) (file ReceivedFile, err error) {
-	library, from := l.contents.Library, remoteHost(r)
+	from := remoteHost(r)
+	library := l.contents.Library
 	l.uploads.begin(from)
 	file.From = from
 	file.Path, file.Size, err = library.ReceiveForRequest(l.offer, from, name, api.PatientBody(w, r), r.ContentLength)
@@ -129,7 +130,8 @@ func (u *programUploads) add(from, name string, size int64) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	c := u.findOrAdd(from)
-	c.sizes[name], c.hasNew = size, true
+	c.sizes[name] = size
+	c.hasNew = true
 }
 
 // list returns the upload of a client with this name, or all of them if the name is empty.

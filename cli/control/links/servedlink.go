@@ -85,7 +85,9 @@ func (l *servedLink) servingEvent() *ServingLink {
 	defer l.mu.Unlock()
 	line := &ServingLink{URL: l.Url, WebLink: l.webLink, Expires: l.expires.UTC().Truncate(time.Second), Receive: l.req.Receive, Received: l.received, Files: slices.Clone(l.last)}
 	if len(l.items) > 0 {
-		line.Name, line.ID, line.Size = l.items[0].Name, l.items[0].ID, l.items[0].Size
+		line.Name = l.items[0].Name
+		line.ID = l.items[0].ID
+		line.Size = l.items[0].Size
 	}
 	return line
 }

@@ -272,7 +272,8 @@ func (s *Server) openLink(ctx context.Context, req ServeLinkRequest) (*servedLin
 		return nil, err
 	}
 	l := s.newLink(time.Now().Add(req.expireDuration()))
-	l.req, l.area = req, s.Cfg.Contents.Library.AreaHere()
+	l.area = s.Cfg.Contents.Library.AreaHere()
+	l.req = req
 	if req.What == "" && req.Receive != "" {
 		l.from = s.Cfg.Alias()
 		return l, l.listenAndAddRoutes(req.Address, req.Port)

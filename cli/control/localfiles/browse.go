@@ -72,7 +72,9 @@ func ReadPage(r *http.Request, places []Place, scanMax int) (*FolderPage, error)
 	if err != nil {
 		return nil, explainLocalPathError(dir, err)
 	}
-	page.Path, page.Partial, page.Trail = dir, partial, breadcrumbsForDir(dir)
+	page.Trail = breadcrumbsForDir(dir)
+	page.Path = dir
+	page.Partial = partial
 	if parent := filepath.Dir(dir); parent != dir {
 		page.Parent = parent
 	}
@@ -112,10 +114,12 @@ func scanFolder(dir string, withFiles bool, after string, entriesMax int) (keys 
 		if strings.HasPrefix(e.Name(), ".") || !utf8.ValidString(e.Name()) {
 			continue
 		}
-		isDir, isFile := e.IsDir(), e.Type().IsRegular()
+		isDir := e.IsDir()
+		isFile := e.Type().IsRegular()
 		if e.Type()&(fs.ModeSymlink|fs.ModeIrregular) != 0 { // on Windows, junctions and the files of OneDrive are irregular
 			if info, err := os.Stat(filepath.Join(dir, e.Name())); err == nil {
-				isDir, isFile = info.IsDir(), osfile.IsRegular(info)
+				isDir = info.IsDir()
+				isFile = osfile.IsRegular(info)
 			}
 		}
 		key := newEntryKey("f", e.Name())
@@ -152,9 +156,11 @@ func (p *FolderPage) addVisibleEntries(keys []entryKey, limit int) {
 			entry.Modified = time.Time{}
 		}
 		if !info.IsDir() {
-			entry.Kind, entry.Size = share.KindFile, info.Size()
+			entry.Kind = share.KindFile
+			entry.Size = info.Size()
 		}
-		p.Entries, last = append(p.Entries, entry), key
+		p.Entries = append(p.Entries, entry)
+		last = key
 	}
 }
 

@@ -62,7 +62,8 @@ func (f *Findings) renewList(ctx context.Context) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if ctx.Err() == nil { // otherwise checks were cut short
-		f.counts, f.made = counts, time.Now()
+		f.counts = counts
+		f.made = time.Now()
 	}
 	f.expires = time.Now().Add(max(reuseMin, reuseFactor*time.Since(start)))
 	close(f.pending)
@@ -90,7 +91,8 @@ func (f *Findings) collect(gauge func(string, string, float64, ...string)) {
 		}
 	}
 	f.mu.Lock()
-	counts, made := f.counts, f.made
+	counts := f.counts
+	made := f.made
 	f.mu.Unlock()
 	for l, n := range counts {
 		gauge("findings", "Findings of p2pshare status; state is ok, warn or fail.", float64(n),

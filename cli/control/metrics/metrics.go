@@ -53,7 +53,8 @@ func (collector) Describe(chan<- *prometheus.Desc) {}
 
 func (m collector) Collect(out chan<- prometheus.Metric) {
 	put := func(kind prometheus.ValueType, name, help string, value float64, labels ...string) {
-		names, values := make([]string, 0, 2), make([]string, 0, 2)
+		names := make([]string, 0, 2)
+		values := make([]string, 0, 2)
 		for pair := range slices.Chunk(labels, 2) {
 			names, values = append(names, pair[0]), append(values, strings.ToValidUTF8(pair[1], "?"))
 		}
@@ -143,7 +144,8 @@ func (m collector) collectNetwork(gauge func(string, string, float64, ...string)
 	lan := n.LANStatus()
 	gauge("lan_up", "Whether the local network's sockets are open.", groups.Bit[lan.Err == nil])
 	for _, l := range lan.Links {
-		family, works := map[bool]string{false: "ipv4", true: "ipv6"}[l.V6], l.Joined == nil && l.Sent == nil
+		family := map[bool]string{false: "ipv4", true: "ipv6"}[l.V6]
+		works := l.Joined == nil && l.Sent == nil
 		gauge("lan_link_up", "Whether multicast works on a link.", groups.Bit[works], "link", l.Name, "family", family)
 	}
 }

@@ -31,7 +31,8 @@ const (
 // result is an error for the user if not all receivers have downloaded the offer.
 func (s *Server) streamOfferEvents(ctx context.Context, reported share.Offer, reach Reach, tell func(api.Event)) (*Sent, error) {
 	tick := time.Tick(sendingEvery)
-	sent, last := deliveries{}, api.NewProgress(share.Progress{Phase: PhaseSending})
+	sent := deliveries{}
+	last := api.NewProgress(share.Progress{Phase: PhaseSending})
 	pausing := disconnectTimes{}
 	for {
 		changed := s.cfg.Library.OffersChanged()
@@ -143,7 +144,8 @@ func offerChangeEvents(before, now share.Offer) (news []api.Event) {
 		case share.OfferDelivered:
 			d := &Delivered{Receiver: t.Peer, Alias: t.Alias, Picked: t.Picked, Tally: t.Tally}
 			if t.Peer == "" {
-				d.Browser, d.Alias = t.Alias, ""
+				d.Browser = t.Alias
+				d.Alias = ""
 			}
 			if !was.At.IsZero() {
 				d.Seconds = api.Seconds(t.At.Sub(was.At))
@@ -284,7 +286,8 @@ func (ds deliveries) updateProgress(o share.Offer, uploads []share.Upload, now t
 			if uploads[i].Bytes < d.upload {
 				d.earlier += d.upload
 			}
-			d.upload, rate = uploads[i].Bytes, uploads[i].Rate
+			d.upload = uploads[i].Bytes
+			rate = uploads[i].Rate
 		}
 		got := min(d.earlier+d.upload, o.Size)
 		was := d.stalled

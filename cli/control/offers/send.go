@@ -196,7 +196,8 @@ func (s *Server) sendOffer(
 	}
 	told := offer
 	if before := early.Load(); before != nil {
-		told, offered.Offer = *before, offer
+		told = *before
+		offered.Offer = offer
 	} else {
 		offered = s.openOfferLinks(ctx, g, offer, req, out)
 	}
@@ -266,7 +267,8 @@ func (s *Server) resumeOffer(ctx context.Context, req SendRequest, out *api.Stre
 	out.Begin(api.ContentTypeLines)
 	var served errgroup.Group
 	defer served.Wait()
-	told, offered := o, &Offered{Offer: o}
+	told := o
+	offered := &Offered{Offer: o}
 	told.Takers = nil // a receiver may have come before this request
 	if o.State.Open() {
 		offered = s.openOfferLinks(ctx, &served, o, req, out)

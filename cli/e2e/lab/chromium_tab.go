@@ -174,7 +174,8 @@ func (b *Chromium) Await(what, condition string) {
 // each change of its document, so a test that stalls misses nothing. The result waits until the condition has been true.
 func (b *Chromium) Watch(what, condition string) (await func()) {
 	b.T.Helper()
-	session, happened := b.Session(), `window[`+QuoteJS("happened: "+what)+`]`
+	session := b.Session()
+	happened := `window[` + QuoteJS("happened: "+what) + `]`
 	b.Run(happened + ` = false
 		new MutationObserver((_, observer) => {
 			if (!(` + condition + `)) return

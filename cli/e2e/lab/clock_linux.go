@@ -73,7 +73,8 @@ const CanSetClock = runtime.GOARCH == "amd64"
 // else: neither the monotonic clock, which timers use, nor the times that the kernel gives to files.
 func (p *Process) SetClock(t testing.TB, wrongBy time.Duration) {
 	t.Helper()
-	pointer, spare := p.findClockPointer(t), p.findSpareCode(t)
+	pointer := p.findClockPointer(t)
+	spare := p.findSpareCode(t)
 	memory, err := os.OpenFile(fmt.Sprintf("/proc/%d/mem", p.Cmd.Process.Pid), os.O_RDWR, 0)
 	NoError(t, err)
 	defer memory.Close()

@@ -33,7 +33,8 @@ func (nw *Network) Far(rtt time.Duration) (here, there string) {
 func (nw *Network) FarWithLoss(rtt time.Duration, loss float64, mtu string) (here, there string) {
 	nw.T.Helper()
 	here, there = nw.Host("here"), nw.Host("there")
-	a, b := nw.tunnel(here, "tun0", "10.78.0.2/24", mtu), nw.tunnel(there, "tun0", FarAddress+"/24", mtu)
+	a := nw.tunnel(here, "tun0", "10.78.0.2/24", mtu)
+	b := nw.tunnel(there, "tun0", FarAddress+"/24", mtu)
 	nw.connectTunnels(a, b, rtt/2, 0, loss)
 	return here, there
 }
@@ -45,7 +46,9 @@ func (nw *Network) FarApart(n int, rtt time.Duration, loss float64) (hosts []str
 	router := nw.Host("router")
 	nw.RunIn(router, "sysctl", "-qw", "net.ipv4.ip_forward=1")
 	for i := 1; i <= n; i++ {
-		host, address, dev := nw.Host(fmt.Sprint("far", i)), fmt.Sprint("10.78.0.", i), fmt.Sprint("tun", i)
+		host := nw.Host(fmt.Sprint("far", i))
+		address := fmt.Sprint("10.78.0.", i)
+		dev := fmt.Sprint("tun", i)
 		nw.connectTunnels(nw.tunnel(host, dev, address+"/24", "1500"), nw.tunnel(router, dev, "10.78.0.254/32", "1500"), rtt/4, 0, loss/2)
 		nw.RunIn(router, "ip", "route", "add", address, "dev", dev)
 		hosts = append(hosts, host)
@@ -57,7 +60,8 @@ func (nw *Network) FarApart(n int, rtt time.Duration, loss float64) (hosts []str
 func (nw *Network) connectRouters(l Line) (here, there string) {
 	nw.T.Helper()
 	here, there = nw.Host("here"), nw.Host("there")
-	a, b := nw.tunnel(here, "tun0", "10.78.0.2/24", "1500"), nw.tunnel(there, "tun0", FarAddress+"/24", "1500")
+	a := nw.tunnel(here, "tun0", "10.78.0.2/24", "1500")
+	b := nw.tunnel(there, "tun0", FarAddress+"/24", "1500")
 	nw.connectTunnels(a, b, l.RoundTrip/2, l.Jitter, l.Loss)
 	return here, there
 }

@@ -42,7 +42,8 @@ var kubo = sync.OnceValues(func() (string, error) {
 	}
 	partial := fmt.Sprint(path, ".", os.Getpid())
 	c := exec.Command("go", "build", "-trimpath", "-o", partial, "github.com/ipfs/kubo/cmd/ipfs")
-	c.Dir, c.Env = module, append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off")
+	c.Env = append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off")
+	c.Dir = module
 	if out, err := c.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w\n%s", err, out)
 	}

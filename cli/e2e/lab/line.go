@@ -18,7 +18,8 @@ type Line struct {
 func (nw *Network) limitRate(router, dev string, l Line) {
 	nw.T.Helper()
 	queueBytes := float64(l.Megabits) * 1e6 / 8 * cmp.Or(l.Queue, 400*time.Millisecond).Seconds()
-	rate, burst := fmt.Sprint(l.Megabits, "mbit"), fmt.Sprint(max(16, l.Megabits), "k")
+	rate := fmt.Sprint(l.Megabits, "mbit")
+	burst := fmt.Sprint(max(16, l.Megabits), "k")
 	nw.RunIn(router, "tc", "qdisc", "replace", "dev", dev, "root", "tbf", "rate", rate, "burst", burst, "limit", fmt.Sprint(int(queueBytes)))
 }
 
@@ -55,7 +56,8 @@ func (nw *Network) Street(l Line) *Street {
 func (s *Street) Resident(side int) (ns, address string) {
 	s.T.Helper()
 	s.hosts++
-	ns, address = s.Host(fmt.Sprint("resident", s.hosts)), fmt.Sprintf("10.80.%d.%d", side, 10+s.hosts)
+	ns = s.Host(fmt.Sprint("resident", s.hosts))
+	address = fmt.Sprintf("10.80.%d.%d", side, 10+s.hosts)
 	s.AddInterface(ns, "eth0", address+"/24", s.routers[side])
 	s.useCUBIC(ns, fmt.Sprintf("10.80.%d.1", side))
 	return ns, address

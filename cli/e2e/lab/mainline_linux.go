@@ -93,7 +93,8 @@ func (m *Mainline) Settle(r Router, flags ...string) (*Peer, *Home) {
 func (m *Mainline) SettleWith(a Access, flags ...string) (*Peer, *Home) {
 	m.T.Helper()
 	h := &Home{Network: m.Network, number: int(m.homes.Add(1))}
-	name, outside := h.lineName(), h.outsideAddress(1)
+	name := h.lineName()
+	outside := h.outsideAddress(1)
 	h.Router = m.Host("nat-" + name)
 	m.connectToCore(h.Router, name, outside, outside, a.Line.Loss)
 	h.startRouter(a.Router)

@@ -69,7 +69,11 @@ func (r Router) String() string {
 // Rules returns the router's packet filter. It also counts what hosts of the home send to the internet, even
 // if it does not arrive.
 func (r Router) Rules() string {
-	unasked, masquerade, enter, learn, udp := "drop", "masquerade", "", "", ""
+	unasked := "drop"
+	masquerade := "masquerade"
+	enter := ""
+	learn := ""
+	udp := ""
 	if r.Refuses {
 		unasked = "accept" // nothing is listening there, so the kernel rejects them
 	}

@@ -35,7 +35,9 @@ func (p *Peer) OnTerminal(t *testing.T, columns uint16, change func(*exec.Cmd), 
 	c.Args = slices.DeleteFunc(c.Args, func(a string) bool { return a == "--json" })
 	c.Env = append(c.Env, "TERM=xterm", "NO_COLOR=1")
 	master, slave := OpenTerminal(t, columns)
-	c.Stdin, c.Stdout, c.Stderr = slave, slave, slave
+	c.Stdin = slave
+	c.Stdout = slave
+	c.Stderr = slave
 	c.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	change(c)
 	err := c.Start()

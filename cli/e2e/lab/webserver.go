@@ -84,7 +84,8 @@ func StartRsync(t testing.TB, ns, host, dir string) string {
 		t.Skip("rsync is not installed")
 	}
 	own := t.TempDir()
-	path, port := filepath.Join(own, "rsyncd.conf"), freePort(t)
+	path := filepath.Join(own, "rsyncd.conf")
+	port := freePort(t)
 	config := fmt.Sprintf("pid file = %s/pid\nlog file = %s/log\nuse chroot = no\n", own, own)
 	if os.Getuid() == 0 {
 		config += "uid = 0\ngid = 0\n" // it must be able to read the test's files

@@ -116,9 +116,11 @@ func printSaved(con *console.Console, row setting, value any, before []string) {
 	text := "saved    " + row.key
 	switch {
 	case value == nil && before == nil:
-		result.Event, text = "removed", "unset    "+row.key+" was not set in "+FileName
+		result.Event = "removed"
+		text = "unset    " + row.key + " was not set in " + FileName
 	case value == nil:
-		result.Event, text = "removed", "removed  "+row.key
+		result.Event = "removed"
+		text = "removed  " + row.key
 	case row.kind == secretSetting:
 		result.Value = nil
 	default:

@@ -52,7 +52,8 @@ func PrintNextStep(con *console.Console, addrs []string) {
 		if err != nil || len(a) < 2 {
 			continue
 		}
-		port, name := a[1].Value(), strings.ToUpper(a[1].Protocol().Name)
+		port := a[1].Value()
+		name := strings.ToUpper(a[1].Protocol().Name)
 		if protocols[port] == nil {
 			ports = append(ports, port)
 		}

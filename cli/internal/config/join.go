@@ -121,7 +121,8 @@ func ParseJoin(text string) (*Join, error) {
 			p = *withID
 		}
 		if !slices.Contains(j.Bootstrap, word) {
-			j.Bootstrap, j.peers = append(j.Bootstrap, word), append(j.peers, p)
+			j.Bootstrap = append(j.Bootstrap, word)
+			j.peers = append(j.peers, p)
 		}
 	}
 	if len(j.Bootstrap) == 0 && j.Key.IsZero() {

@@ -58,7 +58,8 @@ func askAboutOldNetwork(ctx context.Context, con *console.Console, home string) 
 			WithHint("stop it, run this command again, and start it without that variable")
 	}
 	if hello := client.Hello(); hello.Bootstrap {
-		old.addrs, old.continued = chooseJoinAddr(hello.Addrs), readSavedNetwork(home)
+		old.addrs = chooseJoinAddr(hello.Addrs)
+		old.continued = readSavedNetwork(home)
 	}
 	old.members = map[peer.ID]control.Conn{}
 	for c, err := range client.Peers(ctx) {

@@ -231,7 +231,8 @@ func (s *Settings) InheritSettings(earlier PeerSettings) (next *Settings, flags 
 		if row.kind == listSetting {
 			texts = slices.Concat(mine.Texts, slices.DeleteFunc(slices.Clone(texts), func(text string) bool { return slices.Contains(mine.Texts, text) }))
 		}
-		values[row.key], flags = Value{Texts: texts, from: parseOrigin(theirs.From)}, append(flags, flagWithValues(row, theirs))
+		flags = append(flags, flagWithValues(row, theirs))
+		values[row.key] = Value{Texts: texts, from: parseOrigin(theirs.From)}
 	}
 	if len(flags) == 0 {
 		return s, nil, nil

@@ -202,7 +202,8 @@ func editContent(data []byte, values map[string]any) ([]byte, error) {
 			return nil, err
 		}
 		if !reflect.DeepEqual(want[key], decoded["v"]) {
-			text, want[key] = setValue(text, key, literal), decoded["v"]
+			text = setValue(text, key, literal)
+			want[key] = decoded["v"]
 		}
 	}
 	if got, err := decodeTOML(text); err != nil || !reflect.DeepEqual(got, want) {

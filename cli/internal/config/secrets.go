@@ -19,7 +19,8 @@ func hideSecret(row setting, v Value) Value {
 	if row.kind != secretSetting || len(v.Texts) == 0 {
 		return v
 	}
-	v.secret, v.Texts = v.Text(), []string{secretPlaceholder}
+	v.secret = v.Text()
+	v.Texts = []string{secretPlaceholder}
 	if key, err := node.ParseNetworkKey(v.secret); row.key == "network_key" && err == nil {
 		v.Texts[0] += "; fingerprint " + key.String()
 	}

@@ -54,7 +54,8 @@ func Run(ctx context.Context, con *console.Console, s *config.Settings, need Nee
 		if err != nil {
 			return err
 		}
-		began, replaced := time.Now(), false
+		began := time.Now()
+		replaced := false
 		s = use.Settings
 		if use.Own != nil {
 			if need.service == api.ServiceServing && !s.SyncsAll {
@@ -66,7 +67,8 @@ func Run(ctx context.Context, con *console.Console, s *config.Settings, need Nee
 				return err
 			}
 		} else {
-			con.Self, con.OwnAliases = use.Hello().PeerID, nil
+			con.Self = use.Hello().PeerID
+			con.OwnAliases = nil
 			if err = checkNetworkKey(ctx, use, need); err == nil {
 				earlier = reconcileSettings(ctx, con, use, need.service == api.ServiceHome && !need.checks)
 				err = fn(ctx, use)
@@ -101,7 +103,8 @@ func RunOwnPeer(ctx context.Context, con *console.Console, s *config.Settings, p
 			return err
 		}
 		defer client.Close()
-		con.Self, con.OwnAliases = p.Node.ID(), p.Aliases
+		con.Self = p.Node.ID()
+		con.OwnAliases = p.Aliases
 		if con.IsBrief() && p.Node.Role() == node.RoleVisitor {
 			p.Node.Greet() // a visitor learns the names of neighbors only from their answers
 		}

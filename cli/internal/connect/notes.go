@@ -123,7 +123,8 @@ func PrintServingNotice(ctx context.Context, con *console.Console, use *Session)
 		if err != nil {
 			return err
 		}
-		ready.Addrs, ready.API = st.Addrs, st.API
+		ready.Addrs = st.Addrs
+		ready.API = st.API
 	}
 	con.PrintResult(ready, "serving%s until Ctrl-C", con.Detail(" as %s", ready.PeerID))
 	return nil

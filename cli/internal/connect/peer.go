@@ -62,7 +62,9 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 	var metricsAddr netip.AddrPort
 	if serving { // only a peer that serves has metrics
 		registry := prometheus.NewRegistry()
-		registerer, gatherer, metricsAddr = registry, registry, s.Metrics
+		registerer = registry
+		gatherer = registry
+		metricsAddr = s.Metrics
 	}
 	missing := control.FindMissingFiles(s.Home)
 	p.Node, err = node.New(ctx, node.Config{Dir: s.Home, Role: need.role, Offline: offline,

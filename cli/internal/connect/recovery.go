@@ -101,13 +101,15 @@ var portPattern = regexp.MustCompile(`/(tcp|udp)/\d+`)
 
 // adaptSettings returns settings with which the peer can run beside a daemon.
 func (r Recovery) adaptSettings(s config.Settings, home string) *config.Settings {
-	s.Home, s.CacheMax = home, share.CacheMaxMin
+	s.Home = home
+	s.CacheMax = share.CacheMaxMin
 	s.CommandOptions = config.CommandOptions{Recovery: &r.Phrase}
 	var anyPorts []ma.Multiaddr
 	for _, addr := range s.Listen {
 		anyPorts = append(anyPorts, ma.StringCast(portPattern.ReplaceAllString(addr.String(), "/$1/0")))
 	}
-	s.Listen, s.Announce = anyPorts, nil
+	s.Listen = anyPorts
+	s.Announce = nil
 	return &s
 }
 

@@ -17,7 +17,8 @@ import (
 // nothing. Its data directory is inside this peer's, which can't be shared.
 func (st settingsStore) restoreSealed(ctx context.Context, req groups.SealedRestore, send func(api.Event)) (failed []groups.NotRestored, err error) {
 	streams := st.con.IO
-	streams.Out, streams.Err = io.Discard, io.Discard
+	streams.Out = io.Discard
+	streams.Err = io.Discard
 	silent := console.New(streams)
 	silent.Version = st.con.Version
 

@@ -37,7 +37,8 @@ func RunWithRestarts(con *console.Console, cmd *cobra.Command, run RunPeerFunc) 
 		case cmd.Context().Err() != nil:
 			return err
 		case next != nil:
-			s, earlier = next, same
+			s = next
+			earlier = same
 		case !up && err != nil && earlier != nil:
 			con.PrintWarning("the device keeps its earlier settings, because it can't start with the new ones: %s", fault.Of(err).Message)
 			s, earlier = earlier, nil
@@ -77,7 +78,8 @@ func (r *restarter) prepareStop(restart bool, apiPort uint16) (stop func(), err 
 	return func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.next, r.same = next, &same
+		r.next = next
+		r.same = &same
 		r.stop()
 	}, nil
 }

@@ -21,7 +21,8 @@ import (
 // ipfs, if that needs no consent for the shares of others: the peer is then told to join the IPFS network. If onlyFlags is
 // true, variables and config.toml are not compared. The result is nil if the peer does not report its settings.
 func reconcileSettings(ctx context.Context, con *console.Console, use *Session, onlyFlags bool) config.PeerSettings {
-	s, hello := use.Settings, use.Hello()
+	s := use.Settings
+	hello := use.Hello()
 	if hello.Service == api.ServiceHome { // the peer is offline, and runs only for one short command
 		return nil
 	}
@@ -50,7 +51,8 @@ func reconcileSettings(ctx context.Context, con *console.Console, use *Session, 
 
 // checkNetworkKey returns an error if the command would use the network through a peer that lacks its network key.
 func checkNetworkKey(ctx context.Context, use *Session, need Need) error {
-	s, hello := use.Settings, use.Hello()
+	s := use.Settings
+	hello := use.Hello()
 	if !s.IsClosed() || hello.Service == api.ServiceHome || (need.service == api.ServiceHome && !s.AddsShares) {
 		return nil
 	}

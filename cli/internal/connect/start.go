@@ -35,7 +35,8 @@ const waitNoteAfter = time.Second
 // that can do too little is replaced. If its commands can't continue with the new peer, connectOrStartPeer waits for them.
 // earlier has the settings of a peer whose work the new one continues, or is nil.
 func connectOrStartPeer(ctx context.Context, con *console.Console, s *config.Settings, need Need, earlier config.PeerSettings) (*Session, error) {
-	began, noted := time.Now(), false
+	began := time.Now()
+	noted := false
 	deadline := began.Add(homeWait)
 	for range retry.Attempts(ctx, homeRetry) {
 		client, err := con.Connect(ctx, s.Home)

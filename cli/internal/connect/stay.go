@@ -78,7 +78,8 @@ func (c *StayingCommand) beginOnce(ctx context.Context, use *Session) (err error
 // stayWithPeer runs a command with a temporary peer, until ctx ends or that peer stops.
 func stayWithPeer(ctx context.Context, con *console.Console, use *Session, c *StayingCommand) error {
 	req := c.Request
-	req.Shares, req.IPFS = c.Need.shares, use.Settings.IPFS && use.ipfsObstacle == nil
+	req.Shares = c.Need.shares
+	req.IPFS = use.Settings.IPFS && use.ipfsObstacle == nil
 	req.Mainline = req.IPFS && use.Settings.Internet
 	stay, err := openStay(ctx, use, req)
 	if errors.Is(err, api.ErrNotOffered) { // a command of an earlier version runs the peer

@@ -111,7 +111,8 @@ const wordsMax = 20
 // newExistsCheck returns a function that reports whether a path exists. If there are many paths, it first reads the
 // directory that contains the first one, because a shell pattern usually names files of one directory.
 func newExistsCheck(paths []string) func(path string) bool {
-	dir, listed := "", map[string]bool{}
+	dir := ""
+	listed := map[string]bool{}
 	if len(paths) >= wordsMax {
 		dir = filepath.Dir(paths[0])
 		for _, name := range readDirNames(dir, 2*len(paths)) { // the directory may have many more files

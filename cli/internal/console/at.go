@@ -14,7 +14,8 @@ func AddAtFlag(cmd *cobra.Command, usage string) {
 
 // ReadAtFlag returns the time of --at, or the zero time without the flag. It prints how the time was understood.
 func (c *Console) ReadAtFlag(cmd *cobra.Command) (time.Time, error) {
-	flag, now := cmd.Flags().Lookup("at"), time.Now()
+	flag := cmd.Flags().Lookup("at")
+	now := time.Now()
 	if !flag.Changed {
 		return time.Time{}, nil
 	}

@@ -45,7 +45,8 @@ func withoutBriefForm(e api.Event) api.Event {
 		return &full
 	case *fault.Error:
 		full := *e
-		full.Parts, full.BriefHint = nil, ""
+		full.Parts = nil
+		full.BriefHint = ""
 		return &full
 	}
 	return e

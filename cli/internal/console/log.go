@@ -48,13 +48,15 @@ func (c *Console) OpenLog(path string, minLevel *slog.Level) (closeLog func() er
 	if minLevel != nil {
 		level = *minLevel
 	}
-	out, closeLog := c.IO.Err, nothing
+	out := c.IO.Err
+	closeLog = nothing
 	if path != "" {
 		f := &logFile{path: path}
 		if err := f.open(); err != nil {
 			return nil, fault.Errorf(fault.Failed, "log: %s", fault.OneLine(err.Error())).WithHint("choose a file in an existing folder with --log-file")
 		}
-		out, closeLog = f, f.close
+		out = f
+		closeLog = f.close
 	}
 	c.log = newLogger(out, level)
 	return closeLog, nil
@@ -62,9 +64,11 @@ func (c *Console) OpenLog(path string, minLevel *slog.Level) (closeLog func() er
 
 // SetUpLibp2pLogging discards the log messages of libp2p and its libraries, unless -v is set.
 func (c *Console) SetUpLibp2pLogging() {
-	level, handler := golog.LevelFatal, slog.Handler(slog.DiscardHandler)
+	level := golog.LevelFatal
+	handler := slog.Handler(slog.DiscardHandler)
 	if c.Verbose > 0 {
-		level, handler = golog.LevelError, newLogger(c.IO.Err, slog.LevelWarn).Handler()
+		handler = newLogger(c.IO.Err, slog.LevelWarn).Handler()
+		level = golog.LevelError
 	}
 	golog.SetupLogging(golog.Config{Stderr: c.Verbose > 0, Level: level, Format: golog.PlaintextOutput})
 	gologshim.SetDefaultHandler(handler)
@@ -95,7 +99,8 @@ func (l *logFile) open() error {
 	if err != nil {
 		return errors.Join(err, f.Close())
 	}
-	l.file, l.size = f, info.Size()
+	l.size = info.Size()
+	l.file = f
 	if !info.Mode().IsRegular() {
 		l.size = -1 << 62 // never rename a pipe or a terminal
 	}

@@ -100,7 +100,8 @@ func (c *Console) UserHome() string {
 // ExpandHome replaces ~, ~NAME or $HOME at the start of a path by the home directory. Shells do this only for
 // separate arguments, not in config.toml or after the "=" of a flag. ./~ means a directory named ~.
 func (c *Console) ExpandHome(path string) (string, error) {
-	first, home := path, ""
+	first := path
+	home := ""
 	if i := strings.IndexFunc(path, func(r rune) bool { return r < 0x80 && os.IsPathSeparator(uint8(r)) }); i >= 0 {
 		first = path[:i]
 	}

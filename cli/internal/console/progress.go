@@ -74,7 +74,8 @@ func (p *Progress) showProgress(e *api.Progress, now time.Time) {
 	if e.Phase == p.phase && now.Sub(p.shown) < interval {
 		return
 	}
-	p.phase, p.shown = e.Phase, now
+	p.phase = e.Phase
+	p.shown = now
 	if p.Width == nil {
 		fmt.Fprintln(p.con.IO.Err, human.ProgressLine(e))
 		return

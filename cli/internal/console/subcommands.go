@@ -29,9 +29,11 @@ func RejectUnknownSubcommand(cmd *cobra.Command, args []string) error {
 }
 
 func hintForUnknownCommand(cmd *cobra.Command, word string) string {
-	of, path := "", "p2pshare"
+	of := ""
+	path := "p2pshare"
 	if cmd.HasParent() {
-		of, path = cmd.Name(), cmd.CommandPath()
+		of = cmd.Name()
+		path = cmd.CommandPath()
 	}
 	lower := strings.ToLower(word)
 	if cmd, _, err := cmd.Find([]string{lower}); err == nil && cmd.Name() == lower { // for example RM instead of rm

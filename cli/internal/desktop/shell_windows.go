@@ -141,7 +141,8 @@ func (s *Shell) Notify(text, _ string) error {
 }
 
 func (s *Shell) tellTaskbar(action uintptr, data *notifyIconData) error {
-	data.Size, data.Window = uint32(unsafe.Sizeof(*data)), s.window
+	data.Size = uint32(unsafe.Sizeof(*data))
+	data.Window = s.window
 	if ok, _, _ := shellNotifyIcon.Call(action, uintptr(unsafe.Pointer(data))); int32(ok) == 0 {
 		return errors.New("the taskbar does not show the icon")
 	}

@@ -67,7 +67,8 @@ type Cause struct {
 // WithRemedy returns c with a remedy that may mention devices.
 func (c Cause) WithRemedy(s report.Sentence) Cause {
 	if len(s) > 0 {
-		c.Remedy, c.remedyParts = s.String(), &s
+		c.Remedy = s.String()
+		c.remedyParts = &s
 	}
 	return c
 }
@@ -113,7 +114,8 @@ func (k Kind) Report(values share.Values) api.Finding {
 // WordWarning returns the message and the remedy of Report as one sentence, in which the members of a group stay values.
 func (k Kind) WordWarning(values share.Values) report.Sentence {
 	f := k.Report(values)
-	message, remedy := report.Sentencef("%s", f.Message), report.Sentencef("%s", f.Remedy)
+	message := report.Sentencef("%s", f.Message)
+	remedy := report.Sentencef("%s", f.Remedy)
 	if before, after, hasMember := strings.Cut(k.text, "{member}"); hasMember {
 		member := report.MentionMember(fmt.Sprint(values["member"]))
 		message = report.Sentencef("%s%s%s", k.fill(before, values), member, k.fill(after, values))

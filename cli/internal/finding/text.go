@@ -48,7 +48,10 @@ func (k Kind) fill(text string, values share.Values) string {
 
 func chooseForm(choice string, values share.Values) string {
 	parts := choicePattern().FindStringSubmatch(choice)
-	value, label, first, other := values[parts[1]], parts[2], parts[3], parts[4]
+	value := values[parts[1]]
+	label := parts[2]
+	first := parts[3]
+	other := parts[4]
 	isOne := fmt.Sprint(value) == "1"
 	isEmpty := value == nil || value == "" || value == false
 	switch {

@@ -96,7 +96,8 @@ away from the members' disks.`,
 		Args: console.ExpectArgs("a NAME", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			noteZeroGrace(con, cmd, grace)
-			req.Group, req.Grace = args[0], grace.Seconds()
+			req.Group = args[0]
+			req.Grace = grace.Seconds()
 			return enterGroup(con, cmd, "create", req)
 		},
 	}
@@ -243,7 +244,9 @@ func printGroupDone(con *console.Console, d *groups.GroupDone) {
 		con.EmitJSON(d)
 		return
 	}
-	name, id, did := share.Escape(d.Group), con.Detail("  %s", d.ID), con.OutStyle().Dim(fmt.Sprintf("%-9s", d.Did))
+	name := share.Escape(d.Group)
+	id := con.Detail("  %s", d.ID)
+	did := con.OutStyle().Dim(fmt.Sprintf("%-9s", d.Did))
 	switch {
 	case d.Backup != nil:
 		con.PrintRows(backupLine(d.Did, d.Backup))

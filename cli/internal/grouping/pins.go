@@ -59,9 +59,11 @@ and --stale does not ask the other members.`,
 			if err := addFreshnessToQuery(cmd, query); err != nil {
 				return err
 			}
-			note, cut := newStaleNotePrinter(con, query), false
+			note := newStaleNotePrinter(con, query)
+			cut := false
 			return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
-				names, hasUnopened := readMemberNames(con), false
+				names := readMemberNames(con)
+				hasUnopened := false
 				err := printPins(con, use.Pins(ctx, query), names, explain, func(p groups.PinLine) {
 					note(p.Stale, p.Age)
 					hasUnopened = hasUnopened || p.IsUnopened()

@@ -34,7 +34,8 @@ whether the leader changes, and how many pins move to other members.`,
 
 func planOpCommand(con *console.Console, use, short string) *cobra.Command {
 	op, args, _ := strings.Cut(use, " ")
-	req, form := groups.PlanRequest{Op: op}, strings.Fields(args)
+	req := groups.PlanRequest{Op: op}
+	form := strings.Fields(args)
 	cmd := &cobra.Command{
 		Use:   use,
 		Short: short,

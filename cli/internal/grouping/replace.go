@@ -31,11 +31,14 @@ func pinOrAsk(ctx context.Context, con *console.Console, use *connect.Session, r
 		case e == nil || !con.IsInteractive():
 			return done, err
 		case e.Kind == groups.KindOtherDevice && req.Ask:
-			question, req.Ask = "Take the name? That device's version stays pinned under a second name.", false
+			question = "Take the name? That device's version stays pinned under a second name."
+			req.Ask = false
 		case e.Kind == groups.KindOtherPath && req.Ask:
-			question, req.Ask = "Take the name? The version from there stays pinned under a second name.", false
+			question = "Take the name? The version from there stays pinned under a second name."
+			req.Ask = false
 		case e.Kind == groups.KindEmpty && !req.AllowEmpty:
-			question, req.AllowEmpty = "Pin the empty folder as the new version?", true
+			question = "Pin the empty folder as the new version?"
+			req.AllowEmpty = true
 		default:
 			return done, err
 		}

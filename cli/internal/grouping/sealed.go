@@ -78,9 +78,11 @@ func pinSealed(con *console.Console, cmd *cobra.Command, req groups.PinRequest, 
 	if err != nil {
 		return err
 	}
-	req.What, req.Sealed = req.Path, &groups.SealRequest{Readers: readers}
+	req.What = req.Path
+	req.Sealed = &groups.SealRequest{Readers: readers}
 	return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
-		created, begun := false, false
+		created := false
+		begun := false
 		if f.recoveryFile != "" {
 			created, err = useOrCreateRecoveryFile(ctx, con, &req, f.recoveryFile)
 			if err != nil {

@@ -75,7 +75,8 @@ func restoreSealed(con *console.Console, cmd *cobra.Command, o sealedRestoreFlag
 		return restoreSealedPins(ctx, con, use, k, in)
 	}
 	if o.check {
-		restore.Dir, restore.Scratch = "", os.TempDir()
+		restore.Dir = ""
+		restore.Scratch = os.TempDir()
 	}
 	ctx, cancel := connect.WithTimeout(cmd.Context(), s.Timeout)
 	defer cancel()
@@ -94,7 +95,8 @@ func restoreSealedPins(ctx context.Context, con *console.Console, use *connect.S
 		con.ReportError(unopened)
 		total = "files and folders; some sealed contents of the group can't be opened now, and may be yours"
 	}
-	complete, tooNew := 0, 0
+	complete := 0
+	tooNew := 0
 	for _, p := range all {
 		if oldest := findOldestAfter(ctx, use, p, o.at); !oldest.IsZero() {
 			con.PrintNote("left out: %s, whose oldest version is of %s", human.Name(p.Name, p.Kind), formatVersionDate(oldest))

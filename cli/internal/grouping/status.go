@@ -269,7 +269,10 @@ change, and the change. The group keeps the last 10,000 changes.`,
 }
 
 func formatChange(c groups.ChangeLine, names memberNames) (line string, cells []string) {
-	at, by, what, subject := c.Time.Local(), names.nameMember(c.By), share.Escape(c.What), names.nameSubject(c)
+	at := c.Time.Local()
+	by := names.nameMember(c.By)
+	what := share.Escape(c.What)
+	subject := names.nameSubject(c)
 	return fmt.Sprintf("%6d  %s  %s  %-8s  %s", c.Index, at.Format(time.DateTime), by, what, subject),
 		[]string{fmt.Sprint(c.Index), at.Format("2006-01-02 15:04"), by, what + " " + subject}
 }

@@ -83,7 +83,8 @@ func printVersions(con *console.Console, all groups.PinVersions) {
 }
 
 func versionRow(v groups.PinVersion, names memberNames) []string {
-	size, what := v.Size, "(sealed, and this device can't open it)"
+	size := v.Size
+	what := "(sealed, and this device can't open it)"
 	if v.Sealed != nil {
 		size = v.Sealed.Size
 	}

@@ -130,13 +130,16 @@ func splitShell(line, breaks string) (words []string, last shellWord) {
 			last.quote = 0
 			continue
 		case last.quote == 0 && (c == '"' || c == '\''):
-			begun, last.quote, last.prefix = true, c, last.text
+			begun = true
+			last.quote = c
+			last.prefix = last.text
 			continue
 		case last.quote == 0 && (c == ' ' || c == '\t'):
 			if begun {
 				words = append(words, last.text)
 			}
-			begun, last = false, shellWord{}
+			begun = false
+			last = shellWord{}
 			continue
 		case last.quote == 0 && strings.IndexByte(breaks, c) >= 0:
 			last.prefix = last.text + string(c)

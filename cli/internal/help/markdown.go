@@ -48,7 +48,8 @@ func renderBlock(source []string, columns int) (block, rest []string) {
 		return block, source[min(end+1, len(source)):]
 	}
 	if title := strings.TrimLeft(first, "#"); title != first {
-		text, underline := renderInlineText(strings.TrimSpace(title)), "-"
+		text := renderInlineText(strings.TrimSpace(title))
+		underline := "-"
 		if strings.HasPrefix(first, "# ") {
 			underline = "="
 		}
@@ -97,14 +98,17 @@ func renderList(source []string, columns int) (block, rest []string) {
 		if mark == "" {
 			break
 		}
-		item, margin, end := []string{source[0][len(mark):]}, strings.Repeat(" ", len(mark)), 1
+		item := []string{source[0][len(mark):]}
+		margin := strings.Repeat(" ", len(mark))
+		end := 1
 		for end < len(source) && (source[end] == "" || strings.HasPrefix(source[end], margin)) {
 			item = append(item, strings.TrimPrefix(source[end], margin))
 			end++
 		}
 		source = source[end:]
 		spaced = spaced || (len(source) > 0 && item[len(item)-1] == "" && listItemMarker(source[0]) != "")
-		items, marks = append(items, item), append(marks, mark)
+		items = append(items, item)
+		marks = append(marks, mark)
 	}
 	for i, item := range items {
 		if spaced && i > 0 {
@@ -244,7 +248,8 @@ func renderTable(rows [][]string, columns int) (lines []string) {
 
 // cellWidths returns the width of each column, or nil if the table does not fit.
 func cellWidths(rows [][]string, columns int) []int {
-	widths, least := make([]int, len(rows[0])), make([]int, len(rows[0]))
+	widths := make([]int, len(rows[0]))
+	least := make([]int, len(rows[0]))
 	for _, row := range rows {
 		for i, cell := range row {
 			widths[i] = max(widths[i], human.Width(cell))
@@ -254,7 +259,8 @@ func cellWidths(rows [][]string, columns int) []int {
 		}
 	}
 	// Narrow columns keep their width, and the wide ones share the remaining space.
-	room, order := columns-2*(len(widths)-1), make([]int, len(widths))
+	room := columns - 2*(len(widths)-1)
+	order := make([]int, len(widths))
 	for i := range order {
 		order[i] = i
 	}
@@ -276,7 +282,8 @@ func cellWidths(rows [][]string, columns int) []int {
 }
 
 func renderTableRow(row []string, widths []int) (lines []string) {
-	cells, height := make([][]string, len(row)), 0
+	cells := make([][]string, len(row))
+	height := 0
 	for i, cell := range row {
 		cells[i] = human.Wrap(cell, widths[i])
 		height = max(height, len(cells[i]))

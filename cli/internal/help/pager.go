@@ -33,7 +33,9 @@ func runPager(con *console.Console, text string) (shown bool) {
 		words = []string{"less"}
 	}
 	cmd := exec.Command(console.FindProgram(words[0]), words[1:]...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(text), con.IO.Out, con.IO.Err
+	cmd.Stdin = strings.NewReader(text)
+	cmd.Stdout = con.IO.Out
+	cmd.Stderr = con.IO.Err
 	if con.IO.Env("LESS") == "" {
 		cmd.Env = append(os.Environ(), "LESS=FRX") // makes less exit immediately if the page fits on the screen
 	}

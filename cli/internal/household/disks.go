@@ -41,7 +41,9 @@ func (k *checker) noteWritten(d *device, name string, c content) {
 	if _, isOwn := disk.made[name]; !isOwn { // an edited download is the person's own work
 		delete(disk.restricted, name)
 	}
-	disk.files[name], disk.made[name], disk.everHad[c] = c, c, true
+	disk.files[name] = c
+	disk.made[name] = c
+	disk.everHad[c] = true
 	k.updatePromises(d)
 }
 
@@ -105,7 +107,8 @@ func (c *command) forcesFile(name string) bool {
 	if !slices.Contains(c.args, "--force") {
 		return false
 	}
-	word, output := c.operands()[1], path.Clean(c.flagValue("-o"))
+	word := c.operands()[1]
+	output := path.Clean(c.flagValue("-o"))
 	shared := path.Base(word)
 	if link, isLink := strings.CutPrefix(word, "p2pshare:"); isLink {
 		shared = strings.ReplaceAll(path.Dir(link), "%20", " ")
@@ -118,7 +121,8 @@ func (c *command) forcesFile(name string) bool {
 
 // checkArrival checks that a screen has promised a file that is new on a disk.
 func (k *checker) checkArrival(c *command, name string) {
-	asker, disk := c.device, k.disks[c.device]
+	asker := c.device
+	disk := k.disks[c.device]
 	arrived := disk.files[name]
 	delete(disk.restricted, name)
 	disk.saved[name] = true

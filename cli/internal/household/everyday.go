@@ -86,7 +86,8 @@ func (w *world) completeCopy(d *device) bool {
 	if p == nil {
 		return false
 	}
-	stick, name := w.chooseNewName("Stick"), pick(w, p.files.sortedPaths())
+	stick := w.chooseNewName("Stick")
+	name := pick(w, p.files.sortedPaths())
 	folder := path.Join(stick, p.name)
 	w.story.tell("%s copies %s from a stick into %s, and saves subtitles.txt there", d.name, name, folder)
 	w.writeContent(d, folder+strings.TrimPrefix(name, p.root), p.files[name])

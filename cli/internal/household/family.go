@@ -118,6 +118,7 @@ func (f *family) letNASClean() {
 // replaceLaptop removes an owner's lost laptop from the group, and adds a new one without files.
 func (f *family) replaceLaptop(o *owner) {
 	f.arrange(f.nas, "group", "remove", o.laptop.id, "--force")
-	o.laptop, o.storesCopies = f.addLaptop(fmt.Sprint(o.name, len(f.devices)), ""), false
+	o.laptop = f.addLaptop(fmt.Sprint(o.name, len(f.devices)), "")
+	o.storesCopies = false
 	f.story.tell("%s has a new laptop, %s", o.name, o.laptop.name)
 }

@@ -24,7 +24,8 @@ type fileState struct {
 
 // takeSnapshot reads a folder. It is empty if the folder does not exist.
 func takeSnapshot(folder string) snapshot {
-	found, dir := snapshot{}, os.DirFS(folder)
+	found := snapshot{}
+	dir := os.DirFS(folder)
 	fs.WalkDir(dir, ".", func(name string, _ fs.DirEntry, _ error) error {
 		if info, err := fs.Stat(dir, name); err == nil && info.Mode().IsRegular() {
 			data, _ := fs.ReadFile(dir, name) // a file that can't be read counts as lost

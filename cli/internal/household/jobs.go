@@ -90,7 +90,8 @@ func (f *family) readVerdict(j *job) {
 	hasCopyElsewhere := j.copies > 1 || (j.copies == 1 && !j.owner.storesCopies)
 	j.isSafe = hasCopyElsewhere && j.command.exit == exitDone
 	if strings.Contains(verdict, "they match") {
-		j.isSafe, j.states = true, j.states[len(j.states)-1:]
+		j.states = j.states[len(j.states)-1:]
+		j.isSafe = true
 	}
 	f.story.tell("    copies: %s", strings.ReplaceAll(verdict, f.dir+"/", ""))
 }

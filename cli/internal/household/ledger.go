@@ -29,7 +29,8 @@ func (l *ledger) listJobs(name *owner) []*job {
 
 // noteUnpinned ends all versions of a name, except another person's last one if this person's job has taken the name from it.
 func (l *ledger) noteUnpinned(by *owner) {
-	hasTakenName, hasMetOther := false, false
+	hasTakenName := false
+	hasMetOther := false
 	for _, j := range slices.Backward(l.listJobs(by)) {
 		isLastOfOther := j.owner != by && !hasMetOther
 		j.isUnpinned = j.isUnpinned || !(isLastOfOther && hasTakenName)

@@ -56,9 +56,11 @@ func RunNights(t *testing.T, seed uint64) *Story {
 
 func (w *world) addRandomFamily() *family {
 	isTight := w.happens(0.35)
-	ofNAS, ofLaptops := roomy, []string{"", roomy}
+	ofNAS := roomy
+	ofLaptops := []string{"", roomy}
 	if isTight {
-		ofNAS, ofLaptops = tightNAS, []string{"", tightLaptop}
+		ofNAS = tightNAS
+		ofLaptops = []string{"", tightLaptop}
 	}
 	f := w.foundFamily("--capacity", ofNAS)
 	f.backups.isRoomScarce = isTight
@@ -166,7 +168,8 @@ func (f *family) editDuringPin(o *owner) {
 
 // pinEmptyMountPoint runs the job while the disk with the folder is missing. A program may have written into the mount point.
 func (f *family) pinEmptyMountPoint(o *owner) {
-	folder, away := o.folderPath(), o.folderPath()+".unmounted"
+	folder := o.folderPath()
+	away := o.folderPath() + ".unmounted"
 	f.story.tell("the disk with %s's %s is not mounted", o.name, o.folder)
 	f.must(os.Rename(folder, away))
 	f.must(os.Mkdir(folder, 0o755))

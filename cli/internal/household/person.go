@@ -42,7 +42,8 @@ func (w *world) typeCommand(d *device, args ...string) *command {
 func (w *world) typeLine(d *device, line string) *command {
 	var input io.Reader
 	if echo, rest, isPiped := strings.Cut(line, " | "); isPiped {
-		input, line = strings.NewReader(strings.TrimPrefix(echo, "echo ")), rest
+		input = strings.NewReader(strings.TrimPrefix(echo, "echo "))
+		line = rest
 	}
 	return w.finish(w.begin(d, input, splitWords(line)[1:]...))
 }

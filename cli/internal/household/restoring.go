@@ -74,7 +74,8 @@ func (f *family) restorePlain(pins *command, o *owner) []string {
 		word, id := version[0], version[1]
 		if !isFetched[id] {
 			_, saved := f.download(d, "get", word)
-			folders, isFetched[id] = append(folders, saved...), len(saved) > 0
+			folders = append(folders, saved...)
+			isFetched[id] = len(saved) > 0
 		}
 	}
 	return folders

@@ -251,7 +251,8 @@ func (w *world) move(d *device) bool {
 	for _, d := range movers {
 		host := d.host + pick(w, []byte{0, 100})
 		d.machine.Plug(to.wires, host)
-		d.place, d.changed = to, time.Now()
+		d.place = to
+		d.changed = time.Now()
 		w.story.tell("%s is now at %s, with the address .%d", d.name, to.name, host)
 	}
 	w.pause(settleTime)

@@ -78,7 +78,8 @@ func (w *world) addStranger(from viewpoint) *device {
 	args := []string{"daemon"}
 	if from.network != noNetwork {
 		address, key := splitJoinLine(w.readJoinLine(from.network))
-		args, eve.networkKey = append(args, "--bootstrap", address), key
+		args = append(args, "--bootstrap", address)
+		eve.networkKey = key
 	}
 	w.await(eve.start(strings.NewReader(""), args...))
 	time.Sleep(time.Second)

@@ -38,7 +38,9 @@ func (d *device) start(input io.Reader, args ...string) *command {
 	streams := cli.IO{In: c.keyboard, Out: c.screen, Err: c.screen, Env: d.getenv, Machine: d.machine}
 	if input != nil {
 		pipe := struct{ io.Writer }{c.screen}
-		streams.In, streams.Out, streams.Err = input, pipe, pipe
+		streams.In = input
+		streams.Out = pipe
+		streams.Err = pipe
 	}
 	d.commands = append(d.commands, c)
 	go func() {

@@ -31,7 +31,8 @@ func (w *world) typePrintedWord(d *device) bool {
 	entries := entryPattern.FindAllStringSubmatch(listing.screen.String(), -1)
 	if _, isFile := p.files[p.root]; !isFile && len(entries) > 0 && w.happens(0.7) {
 		entry := pick(w, entries)
-		word, wanted = pick(w, []string{entry[1], word + "/" + entry[2]}), []content{p.files[path.Join(p.root, entry[2])]}
+		word = pick(w, []string{entry[1], word + "/" + entry[2]})
+		wanted = []content{p.files[path.Join(p.root, entry[2])]}
 		w.expectWordToWork(p, d, "ls", word)
 	}
 	dir := fmt.Sprint("words", len(d.commands))
@@ -47,7 +48,8 @@ func (w *world) typePrintedWord(d *device) bool {
 func (w *world) collectWords(d *device, p *promise) []string {
 	look := pick(w, [][]string{{"lan"}, {"find", strings.TrimSuffix(p.name, path.Ext(p.name))}})
 	screen := w.runQuietly(d, look...).screen.String()
-	words, short := slices.Clone(p.words), strings.TrimPrefix(p.id, "b3:")[:8]
+	words := slices.Clone(p.words)
+	short := strings.TrimPrefix(p.id, "b3:")[:8]
 	if !strings.Contains(screen, short+"  "+p.name) {
 		return words
 	}

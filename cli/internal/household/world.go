@@ -110,9 +110,11 @@ func (w *world) addPerson(name string) {
 // readJoinLine returns the command that joins a network. It starts the bootstrap peer when it is first needed.
 func (w *world) readJoinLine(n network) string {
 	if w.joinLines[n] == "" {
-		args, subnet := []string{"bootstrap"}, "44.9.0.0/24"
+		args := []string{"bootstrap"}
+		subnet := "44.9.0.0/24"
 		if n == closedNetwork {
-			args, subnet = []string{"bootstrap", "--closed"}, "44.8.0.0/24"
+			args = []string{"bootstrap", "--closed"}
+			subnet = "44.8.0.0/24"
 		}
 		server := w.addDevice(string(n)+"-server", w.addPlace("a data centre", subnet))
 		c := server.start(nil, args...)

@@ -28,7 +28,12 @@ func CandidateMenu(candidates []share.Candidate, devices Devices, width int) str
 	columns := []Column{{IsNumber: true}, {Header: "NAME"}, {Header: "SIZE", IsNumber: true}, {Header: "CLAIMED BY"}, {Header: "NOTE", IsProse: true}}
 	rows := candidateRows(candidates, devices)
 	for i, row := range rows {
-		name, size, tier, by, seen, reach := row[0], row[1], row[2], row[3], row[4], row[5]
+		name := row[0]
+		size := row[1]
+		tier := row[2]
+		by := row[3]
+		seen := row[4]
+		reach := row[5]
 		if seen != "" {
 			seen = "first seen " + seen
 		}

@@ -55,7 +55,8 @@ func (d Devices) PeerWithID(p peer.ID, alias string) string {
 	if alias == p.String() {
 		alias = ""
 	}
-	name, short := d.Peer(p, alias), share.ShortPeer(p)
+	name := d.Peer(p, alias)
+	short := share.ShortPeer(p)
 	switch {
 	case d.Brief && d.Petname(p) != "":
 		return name

@@ -18,9 +18,13 @@ func TriedSource(e *api.Source, isPlain bool) string {
 	if isPlain && e.Source == "trust book" {
 		return "tried: what this name has meant on this device before"
 	}
-	who, reached, results := e.Source, "reached "+string(e.Via), fmt.Sprint("named ", e.Count)
+	who := e.Source
+	reached := "reached " + string(e.Via)
+	results := fmt.Sprint("named ", e.Count)
 	if isPlain {
-		who, reached, results = cmp.Or(plainSource[who], who), plainVia[e.Via], Plural(e.Count, "result")
+		who = cmp.Or(plainSource[who], who)
+		reached = plainVia[e.Via]
+		results = Plural(e.Count, "result")
 	}
 	if e.Source == "peer" {
 		who = "device " + e.Peer.String()
@@ -72,7 +76,9 @@ func (d Devices) NameSources(sources []share.SourceStat) string {
 }
 
 func describeSources(sources []share.SourceStat, describePeers func(peers, relayed int) string) string {
-	peers, relayed, mirrors := 0, 0, 0
+	peers := 0
+	relayed := 0
+	mirrors := 0
 	for _, s := range sources {
 		switch s.Via {
 		case share.ViaLocal:

@@ -83,7 +83,9 @@ func layOutRow(columns []Column, widths []int, row []string, width int) []string
 	put := func(text string, at int) {
 		last := len(lines) - 1
 		if lines[last] != "" && Width(lines[last])+columnGap > at {
-			lines, last, at = append(lines, ""), last+1, max(at, columnGap)
+			lines = append(lines, "")
+			last++
+			at = max(at, columnGap)
 		}
 		lines[last] += strings.Repeat(" ", at-Width(lines[last])) + text
 	}

@@ -52,7 +52,8 @@ func wrapPieces(pieces []string, width int, indent string) (lines []string) {
 		case piece == "" || Width(line)+1+Width(piece) <= width:
 			line += " " + piece
 		default:
-			lines, line = append(lines, strings.TrimRight(line, " ")), indent+piece
+			lines = append(lines, strings.TrimRight(line, " "))
+			line = indent + piece
 		}
 	}
 	return append(lines, line)
@@ -62,7 +63,8 @@ func wrapPieces(pieces []string, width int, indent string) (lines []string) {
 func splitKeepingCommands(text string) (pieces []string) {
 	for words := strings.Split(text, " "); len(words) > 0; {
 		n := countCommandWords(words)
-		pieces, words = append(pieces, strings.Join(words[:n], " ")), words[n:]
+		pieces = append(pieces, strings.Join(words[:n], " "))
+		words = words[n:]
 	}
 	return pieces
 }

@@ -68,7 +68,9 @@ func (a *attendant) run(ctx context.Context) {
 			a.logFailure(a.handleClick(ctx, click))
 			continue
 		case <-look:
-			offers, synced, followed = library.OffersChanged(), library.SyncingChanged(), library.FollowingChanged()
+			offers = library.OffersChanged()
+			synced = library.SyncingChanged()
+			followed = library.FollowingChanged()
 			uploads = a.use.Own.Control.Links().NextArrival()
 			all := a.collectNotices()
 			a.updateTray(all)
@@ -81,7 +83,11 @@ func (a *attendant) run(ctx context.Context) {
 		case <-synced:
 		case <-followed:
 		}
-		uploads, offers, synced, followed, look = nil, nil, nil, nil, time.After(lookDelay)
+		uploads = nil
+		offers = nil
+		synced = nil
+		followed = nil
+		look = time.After(lookDelay)
 	}
 }
 
@@ -90,7 +96,8 @@ func (a *attendant) chooseTexts() language.Texts {
 }
 
 func (a *attendant) collectNotices() []notice {
-	own, texts := a.use.Own, a.chooseTexts()
+	texts := a.chooseTexts()
+	own := a.use.Own
 	return append(listNotices(own.Library, share.ReadTrust(a.use.Settings.Home), texts), describeBrowserUploads(own.Control.Links().Lines(), texts)...)
 }
 
@@ -98,7 +105,8 @@ func (a *attendant) updateTray(all []notice) {
 	texts := a.chooseTexts()
 	tray := desktop.Tray{Open: texts.Say("trayOpen"), State: texts.Say("trayIdle"), Quit: texts.Say("trayQuit")}
 	if slices.ContainsFunc(all, func(n notice) bool { return n.waits }) {
-		tray.State, tray.Waiting = texts.Say("trayWaiting"), true
+		tray.State = texts.Say("trayWaiting")
+		tray.Waiting = true
 	}
 	if tray != a.tray {
 		a.tray = tray
@@ -124,7 +132,8 @@ func (a *attendant) notifyOfNews(all []notice) (wait time.Duration) {
 	if len(news) == 0 {
 		return wait
 	}
-	texts, text := a.chooseTexts(), news[0].text
+	texts := a.chooseTexts()
+	text := news[0].text
 	if len(news) > 1 {
 		text += "\n" + texts.Say("noticeMore", "{n}", strconv.Itoa(len(news)-1))
 	}

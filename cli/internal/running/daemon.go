@@ -162,7 +162,8 @@ const syncNoteDelay = 2 * time.Second
 
 // noteNews prints the offers, synced folders and shares that need the user, until ctx ends.
 func noteNews(ctx context.Context, con *console.Console, s *config.Settings, own *connect.OwnPeer, states <-chan share.Share) {
-	library, limits := own.Library, make(chan []share.ReachQuestion)
+	library := own.Library
+	limits := make(chan []share.ReachQuestion)
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	watching.Go(func() {
@@ -195,11 +196,13 @@ func noteNews(ctx context.Context, con *console.Console, s *config.Settings, own
 			followedChanged = library.FollowingChanged()
 			questions = sharing.NoteFollowQuestions(con, library.Following(), questions)
 		case <-foldersChanged:
-			foldersChanged, look = nil, time.After(syncNoteDelay)
+			foldersChanged = nil
+			look = time.After(syncNoteDelay)
 		case <-look:
 			foldersChanged = library.SyncingChanged()
 			if notes.PrintNews(library.Syncing(), time.Now()) {
-				foldersChanged, look = nil, time.After(syncNoteDelay)
+				foldersChanged = nil
+				look = time.After(syncNoteDelay)
 			}
 		case <-ctx.Done():
 			return

@@ -155,9 +155,12 @@ func printNeighbor(con *console.Console, n control.Neighbor, marks *human.NameWa
 	case n.Shares == 0:
 		what = "shares nothing"
 	}
-	style, name, id := con.OutStyle(), human.Alias(n.Name), n.Peer.String()
+	style := con.OutStyle()
+	name := human.Alias(n.Name)
+	id := n.Peer.String()
 	if con.IsBrief() && n.Name != "" {
-		name, id = con.Devices().Peer(n.Peer, n.Name), share.ShortPeer(n.Peer)
+		name = con.Devices().Peer(n.Peer, n.Name)
+		id = share.ShortPeer(n.Peer)
 	}
 	con.Printf("%s%s  %s  %s\n", stateMarks[n.State], name, style.Dim(id), what)
 	printShares(con, n, marks)
@@ -190,7 +193,8 @@ func suggestListing(con *console.Console, n control.Neighbor) string {
 	if !con.IsBrief() {
 		return ""
 	}
-	devices, word := con.Devices(), n.Peer.String()
+	devices := con.Devices()
+	word := n.Peer.String()
 	switch quoted := fault.QuoteForShell(n.Name); {
 	case n.Peer == con.Self:
 		return ": p2pshare ls"

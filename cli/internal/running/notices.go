@@ -51,7 +51,8 @@ func describeOffer(o share.Offer, trust share.Trust, texts language.Texts) notic
 		who = texts.Say("noticeStranger", "{name}", shortenName(cmp.Or(o.Alias, share.ShortPeer(o.From))))
 	}
 	n := notice{id: string(o.From) + o.ID + string(o.State), waits: o.State == share.OfferWaiting}
-	key, what := "noticeOffer", texts.Say("noticeMessage")
+	key := "noticeOffer"
+	what := texts.Say("noticeMessage")
 	if len(o.Items) > 0 {
 		what = nameItems(string(o.Items[0].Name), o.Count, texts)
 	}

@@ -197,7 +197,8 @@ func listPeers(ctx context.Context, con *console.Console, use *connect.Session) 
 	devices := sync.OnceValue(con.Devices) // a new peer learns names while it connects
 	columns := []human.Column{{Header: "DEVICE"}, {Header: "VIA"}, {Header: "WAY"}, {Header: "FOR", IsNumber: true}, {Header: "NOTE", IsProse: true}}
 	return console.PrintListing(con, use.Peers(ctx), "no device is connected; p2pshare doctor finds out why", columns, func(c control.Conn) (string, []string) {
-		direction, age := "out", human.Span(time.Since(c.Opened).Seconds())
+		direction := "out"
+		age := human.Span(time.Since(c.Opened).Seconds())
 		if c.Inbound {
 			direction = "in"
 		}

@@ -154,10 +154,12 @@ func (w *offerReceiver) answerOffer(ctx context.Context, use *connect.Session, o
 		}
 	}
 	req := w.request
-	req.Offer, req.Always = o.ID, always
+	req.Offer = o.ID
+	req.Always = always
 	if err := receiveOffer(ctx, con, w.settings, use, req, w.in != nil); err != nil {
 		return err
 	}
-	w.received, w.states[o.ID] = true, share.OfferDelivered
+	w.received = true
+	w.states[o.ID] = share.OfferDelivered
 	return nil
 }

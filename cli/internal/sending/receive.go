@@ -121,13 +121,16 @@ func ReceiveCode(con *console.Console, cmd *cobra.Command, code string, f Downlo
 		return console.ExplainUnmountedTarget(s.Home, f.Output, err)
 	}
 	s.SharesNothing = true
-	req.Code, req.Peers, req.Sync = code, s.TakePeersForRequest(), s.Sync
+	req.Code = code
+	req.Peers = s.TakePeersForRequest()
+	req.Sync = s.Sync
 	if (f.Background && req.Dir == "") || (f.Background && f.Force) {
 		return console.UsageError(cmd, "--background can't be combined with --force, or with a file as -o")
 	}
 	timeout := s.Timeout
 	if timeout > 0 { // the peer applies the timeout itself, so that it can still report whether the sender answered
-		req.Timeout, timeout = timeout.Seconds(), timeout+connect.ExplainMax
+		req.Timeout = timeout.Seconds()
+		timeout += connect.ExplainMax
 	}
 	ctx, cancel := connect.WithTimeout(cmd.Context(), timeout)
 	defer cancel()
@@ -218,7 +221,8 @@ func (r *receivePrinter) printEvent(e api.Event) {
 	con := r.con
 	switch e := e.(type) {
 	case *offers.Offered:
-		r.offered, r.text = true, e.Text
+		r.offered = true
+		r.text = e.Text
 		if e.Count == 1 && len(e.Items) == 1 && e.Items[0].Kind == share.KindFile {
 			r.onlyName = e.Items[0].Name
 		}

@@ -43,7 +43,9 @@ func requestFiles(con *console.Console, cmd *cobra.Command, args []string, f rec
 		return console.UsageError(cmd, "-o %s is not a folder, and the names of the files are not known yet", osfile.Quote(f.Output))
 	}
 	req.AskRequest = f.AskRequest
-	req.Ask, req.Expire, req.WebPage = true, f.expire.Seconds(), s.TakeWebPageForRequest()
+	req.Ask = true
+	req.Expire = f.expire.Seconds()
+	req.WebPage = s.TakeWebPageForRequest()
 	req.Max, err = human.ParseSize(f.max)
 	if err != nil {
 		return console.UsageError(cmd, "--max %q is not a size", f.max)

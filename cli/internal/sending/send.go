@@ -154,8 +154,10 @@ func runSend(con *console.Console, cmd *cobra.Command, paths []string, f sendFla
 			return cmp.Or(err, show.checkComplete(s.PartialOK))
 		}
 		con.PrintNote("a daemon starts, and continues this offer")
-		req.Resume, req.ResumeLink = sent.ID, show.printed.Link
-		show.offered, show.reach = false, ""
+		req.Resume = sent.ID
+		req.ResumeLink = show.printed.Link
+		show.offered = false
+		show.reach = ""
 		connect.AwaitReplacementPeer(ctx, con, s.Home)
 	}
 }
@@ -165,7 +167,8 @@ func sendOffer(ctx context.Context, con *console.Console, use *connect.Session, 
 	if req.Resume != "" && show.joinedIPFS { // the code must still work where it did
 		connect.JoinIPFS(ctx, con, use, control.IPFSRequest{Now: true, Mainline: true}) // ignore the error, because the line "reach" shows the result
 	}
-	on, end := show.printEvent, func() {}
+	on := show.printEvent
+	end := func() {}
 	if con.IsInteractive() && console.IsTerminal(con.IO.Out) && req.To == "" && !req.Leave && use.Settings.LacksWANChoice() {
 		on, end = joinIPFSOnRequest(ctx, con, use, show)
 	}
@@ -244,7 +247,8 @@ func makeSendRequest(ctx context.Context, con *console.Console, paths []string, 
 	clean = func() {}
 	req = f.SendRequest
 	showsQRCode := !con.JSON && !con.Quiet && console.IsTerminal(con.IO.Out)
-	req.Expire, req.Link = f.expire.Seconds(), f.Link || (!f.noLink && f.To == "" && !f.Leave && showsQRCode)
+	req.Expire = f.expire.Seconds()
+	req.Link = f.Link || (!f.noLink && f.To == "" && !f.Leave && showsQRCode)
 	if f.Leave {
 		req.Expire = f.leave.Seconds()
 	}
@@ -323,7 +327,8 @@ func joinIPFSOnRequest(ctx context.Context, con *console.Console, use *connect.S
 			show.reach, show.taking = "", "" // the typed line follows them
 			agreed := show.invites && connect.AsksForInternet(line)
 			if agreed {
-				show.invites, show.joinedIPFS = false, true
+				show.invites = false
+				show.joinedIPFS = true
 				show.printReachLine("on this network; entering the networks of IPFS and BitTorrent")
 			}
 			mu.Unlock()

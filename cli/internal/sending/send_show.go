@@ -57,7 +57,8 @@ func (s *sendPrinter) printEvent(e api.Event) {
 	moved := offered != nil && s.printed.ID != "" && offered.Link == s.printed.Link && offered.WebLink == s.printed.WebLink
 	hasOtherHidden := again && len(offered.Hidden) > 0 && !slices.Equal(offered.Hidden, s.printed.Hidden)
 	if offered != nil {
-		s.offered, s.printed = true, *offered
+		s.offered = true
+		s.printed = *offered
 	}
 	_, isReach := e.(*offers.Reach)
 	taking := s.taking
@@ -82,7 +83,8 @@ func (s *sendPrinter) printEvent(e api.Event) {
 			s.printOffer(offered)
 		}
 		if hasOtherHidden { // a large folder was not completely listed when the code was printed
-			s.reach, s.taking = "", ""
+			s.reach = ""
+			s.taking = ""
 			con.PrintRows(hiddenLine(offered.Hidden))
 		}
 		if !again && !con.Quiet {

@@ -69,18 +69,24 @@ func FindAutostart(env func(string) string, home string) Autostart {
 // chooseAutostart returns the autostart for the data directory home on an operating system. It looks for system-wide
 // services below the directory root, which is "/" except in tests.
 func chooseAutostart(system string, env func(string) string, root, home string) Autostart {
-	s, systemFile := Autostart{home: home}, ""
+	s := Autostart{home: home}
+	systemFile := ""
 	configDir := cmp.Or(env("XDG_CONFIG_HOME"), filepath.Join(env("HOME"), ".config"))
 	desktop := Autostart{home: home, path: filepath.Join(configDir, "autostart", "p2pshare.desktop"), quote: quoteForDesktop, layout: desktopEntry}
 	switch {
 	case system == "windows":
 		s.path = filepath.Join(env("AppData"), "Microsoft", "Windows", "Start Menu", "Programs", "Startup", "p2pshare.lnk")
-		s.quote, s.layout = quoteForWindows, "%s --background"
+		s.quote = quoteForWindows
+		s.layout = "%s --background"
 		if script := strings.TrimSuffix(s.path, ".lnk") + ".cmd"; console.PathExists(script) { // earlier versions wrote this file
-			s.path, s.quote, s.layout = script, quoteForCmd, ""
+			s.path = script
+			s.quote = quoteForCmd
+			s.layout = ""
 		}
 	case system == "darwin":
-		s.path, s.quote, s.layout = filepath.Join(env("HOME"), "Library", "LaunchAgents", "p2pshare.plist"), quoteForPlist, launchAgent
+		s.path = filepath.Join(env("HOME"), "Library", "LaunchAgents", "p2pshare.plist")
+		s.quote = quoteForPlist
+		s.layout = launchAgent
 		log := quoteForPlist(filepath.Join(env("HOME"), "Library", "Logs", "p2pshare.log"))
 		s.layout = strings.Replace(s.layout, "{log}", strings.ReplaceAll(log, "%", "%%"), 1)
 		systemFile = filepath.Join(root, "Library", "LaunchDaemons", "p2pshare.plist")
@@ -89,7 +95,8 @@ func chooseAutostart(system string, env func(string) string, root, home string) 
 		s = desktop
 	case env("XDG_RUNTIME_DIR") != "" && console.PathExists(filepath.Join(env("XDG_RUNTIME_DIR"), "systemd")): // systemd runs for this user
 		units := filepath.Join(configDir, "systemd", "user")
-		s.path, s.link = filepath.Join(units, unitName), filepath.Join(units, "default.target.wants", unitName)
+		s.path = filepath.Join(units, unitName)
+		s.link = filepath.Join(units, "default.target.wants", unitName)
 		s.quote = quoteForUnit
 	case console.HasDesktop(env):
 		s = desktop
@@ -98,9 +105,11 @@ func chooseAutostart(system string, env func(string) string, root, home string) 
 	text, _ := os.ReadFile(unit) // most machines have no such service
 	switch {
 	case console.PathExists(systemFile):
-		s.Lock, s.always = control.SettingLock{By: control.LockedBySystem, Name: systemFile}, true
+		s.Lock = control.SettingLock{By: control.LockedBySystem, Name: systemFile}
+		s.always = true
 	case strings.Contains(string(text), quoteForUnit(home)):
-		s.Lock, s.always = control.SettingLock{By: control.LockedBySystem, Name: unit}, true
+		s.Lock = control.SettingLock{By: control.LockedBySystem, Name: unit}
+		s.always = true
 	case !filepath.IsAbs(s.path):
 		s.Lock = control.SettingLock{By: control.LockedUnsupported}
 	case console.PathExists(s.path) && !s.isWrittenForThisDataDir():

@@ -71,7 +71,8 @@ func buildApp(e entry) error {
 		return err
 	}
 	defer osfile.RemoveAll(work)
-	script, app := filepath.Join(work, filepath.Base(appScript)), filepath.Join(work, filepath.Base(e.path))
+	script := filepath.Join(work, filepath.Base(appScript))
+	app := filepath.Join(work, filepath.Base(e.path))
 	if err := os.WriteFile(script, []byte(e.text), 0o644); err != nil {
 		return err
 	}

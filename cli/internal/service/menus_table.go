@@ -25,7 +25,8 @@ func (m Menus) listEntries(program string) []entry {
 		return nil
 	case "windows":
 		command[0] = preferLauncher(program)
-		dir, start := filepath.Join(m.env("AppData"), "Microsoft", "Windows"), human.QuoteWords(command, quoteForWindows)
+		dir := filepath.Join(m.env("AppData"), "Microsoft", "Windows")
+		start := human.QuoteWords(command, quoteForWindows)
 		return []entry{
 			{filepath.Join(dir, "Start Menu", "Programs", "p2pshare.lnk"), start + " ui --open"},
 			{filepath.Join(dir, "SendTo", "p2pshare.lnk"), start + " ui --send --"},

@@ -16,7 +16,8 @@ import (
 
 // RepairEntries makes the menus and the autostart of a data directory start this program, if theirs is gone.
 func RepairEntries(env func(string) string, home string) error {
-	menus, start := FindMenus(env, home), FindAutostart(env, home)
+	menus := FindMenus(env, home)
+	start := FindAutostart(env, home)
 	if menus.findLostProgram() == "" && start.findLostProgram() == "" {
 		return nil
 	}

@@ -90,7 +90,8 @@ func statusCommand(con *console.Console) *cobra.Command {
 				return err
 			}
 			if path := packagedUnitPath(cmd.Context(), con, inst); !installed && path != "" {
-				installed, inst.path = true, path
+				installed = true
+				inst.path = path
 			}
 			state := "not installed"
 			if installed {
@@ -113,7 +114,8 @@ func installationFromFlags(con *console.Console, cmd *cobra.Command) (installati
 	}
 	inst.system, _ = cmd.Flags().GetBool("system")
 	if inst.system {
-		inst.path, inst.home = filepath.Join(systemUnits, unitName), systemHome
+		inst.path = filepath.Join(systemUnits, unitName)
+		inst.home = systemHome
 		if !config.IsHomeGiven(con, cmd) {
 			return inst, nil // the data directory of the installing user is irrelevant
 		}

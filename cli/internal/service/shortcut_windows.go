@@ -49,7 +49,8 @@ func readShortcut(path string) (string, error) {
 		return "", err
 	}
 	const size = windows.MAX_LONG_PATH
-	program, args := make([]uint16, size), make([]uint16, size)
+	program := make([]uint16, size)
+	args := make([]uint16, size)
 	err := withShortcut(path, func(link, file *comObject) error {
 		return cmp.Or(file.callWithText(loadFile, path), link.callMethod(getPath, uintptr(unsafe.Pointer(&program[0])), size, 0, 0),
 			link.callMethod(getArguments, uintptr(unsafe.Pointer(&args[0])), size))
@@ -82,7 +83,9 @@ func withShortcut(path string, use func(link, file *comObject) error) (err error
 	}
 	defer windows.CoUninitialize()
 	id := func(n uint32) *windows.GUID { return &windows.GUID{Data1: n, Data4: [8]byte{0: 0xc0, 7: 0x46}} }
-	shellLink, iShellLink, iPersistFile := id(0x21401), id(0x214f9), id(0x10b)
+	shellLink := id(0x21401)
+	iShellLink := id(0x214f9)
+	iPersistFile := id(0x10b)
 	var link, file *comObject
 	result, _, _ := windows.NewLazySystemDLL("ole32.dll").NewProc("CoCreateInstance").Call(uintptr(unsafe.Pointer(shellLink)), 0,
 		windows.CLSCTX_INPROC_SERVER, uintptr(unsafe.Pointer(iShellLink)), uintptr(unsafe.Pointer(&link)))

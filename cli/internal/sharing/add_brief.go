@@ -47,7 +47,8 @@ func isRestricted(e *control.Added) bool { return e.Scope.To != "" || e.Scope.Un
 
 // printHowToGet ends brief output with the lines that are the same for all new shares.
 func (p *pathAdder) printHowToGet(hello api.Hello) {
-	con, e := p.con, &p.last
+	con := p.con
+	e := &p.last
 	if !con.IsBrief() || p.count == 0 || len(p.pending) > 0 || e.HeldBack {
 		return
 	}

@@ -27,11 +27,13 @@ func checkAddArgs(cmd *cobra.Command, args []string) error {
 
 // runExtend answers the question whether shares may go farther than add has said.
 func runExtend(con *console.Console, cmd *cobra.Command, answer string) error {
-	to, agrees := share.Extension(answer), true
+	to := share.Extension(answer)
+	agrees := true
 	switch answer {
 	case string(share.ExtendHere), string(share.ExtendAnywhere):
 	case declineExtension:
-		to, agrees = "", false
+		to = ""
+		agrees = false
 	default:
 		return console.UsageError(cmd, "--extend takes here, anywhere or no, not %q", answer)
 	}

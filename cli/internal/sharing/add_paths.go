@@ -243,7 +243,8 @@ func (p *pathAdder) addTogether(ctx context.Context, use *connect.Session) error
 // reportAdded prints the result or the error of adding one path. If the error also affects the remaining paths, it is
 // returned instead.
 func (p *pathAdder) reportAdded(ctx context.Context, req control.AddRequest, added *control.Added, err error) (fatal error) {
-	con, s := p.con, p.settings
+	con := p.con
+	s := p.settings
 	switch {
 	case err == nil:
 		p.last = *added

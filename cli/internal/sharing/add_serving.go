@@ -123,7 +123,8 @@ func (p *servingPrinter) printUploads(e *control.Uploads) {
 }
 
 func (p *servingPrinter) describeUpload(u control.PeerUpload) string {
-	what, much := cmp.Or(share.Escape(string(u.Name)), u.ID.Short()), human.Size(u.Bytes)
+	what := cmp.Or(share.Escape(string(u.Name)), u.ID.Short())
+	much := human.Size(u.Bytes)
 	if u.Looked && u.FromOthers > 0 {
 		much = "none of its data"
 	} else if u.Contents > 1 {
@@ -158,9 +159,11 @@ func printShareChange(con *console.Console, e *control.Changed) {
 // noteSharesRemain prints what becomes of the shares when a command that has served them ends. name is the share that the
 // command has added, or "" if there are several.
 func noteSharesRemain(con *console.Console, last control.Staying, name share.Name) {
-	what, rm := "these files", "NAME"
+	what := "these files"
+	rm := "NAME"
 	if name != "" {
-		what, rm = share.Escape(string(name)), fault.QuoteForShell(string(name))
+		what = share.Escape(string(name))
+		rm = fault.QuoteForShell(string(name))
 		if strings.HasPrefix(string(name), "-") {
 			rm = "-- " + rm
 		}

@@ -71,7 +71,8 @@ func argsToQueryParts(args, without []string) []string {
 	quote := func(arg string) string {
 		minus := ""
 		if rest, ok := strings.CutPrefix(arg, "-"); ok {
-			minus, arg = "-", rest
+			minus = "-"
+			arg = rest
 		}
 		if strings.ContainsFunc(arg, unicode.IsSpace) && !strings.Contains(arg, `"`) {
 			arg = `"` + arg + `"`
@@ -305,7 +306,8 @@ func hitLine(h share.Hit, style console.Style) string {
 	for i, w := range h.Where {
 		where[i] = share.Escape(w)
 	}
-	id, name := h.ID.Short(), human.Name(h.Name, h.Kind)
+	id := h.ID.Short()
+	name := human.Name(h.Name, h.Kind)
 	if h.ID.IsZero() {
 		id = ""
 	}

@@ -88,7 +88,8 @@ func runFollow(con *console.Console, cmd *cobra.Command, req control.FollowReque
 	}
 	ctx, cancel := connect.WithTimeout(cmd.Context(), s.Timeout)
 	defer cancel()
-	req.Peers, s.OwnFolder = s.TakePeersForRequest(), req.Dir
+	req.Peers = s.TakePeersForRequest()
+	s.OwnFolder = req.Dir
 	printed := map[string]string{} // the last text about each directory
 	return connect.RunAndStay(ctx, con, s, &connect.StayingCommand{
 		Need:    connect.NeedServing,

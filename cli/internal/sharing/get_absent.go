@@ -21,7 +21,8 @@ type publisherAbsence struct {
 
 func (a *publisherAbsence) printEvent(e api.Event) {
 	if note, ok := e.(*api.Note); ok && a.con.HasBriefErrors() && namesAbsentPublisher(note) {
-		a.note, a.publisher = note, (*note.Parts)[:1]
+		a.publisher = (*note.Parts)[:1]
+		a.note = note
 		return
 	}
 	a.progress.PrintEvent(e)

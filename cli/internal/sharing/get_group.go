@@ -49,9 +49,11 @@ func listPinRequests(con *console.Console, cmd *cobra.Command, group string) (al
 	if err := connect.OfferDaemon(con, cmd, "A group needs a running daemon."); err != nil {
 		return nil, err
 	}
-	unopened, isUnconfirmed := 0, false
+	unopened := 0
+	isUnconfirmed := false
 	err = connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
-		all, unopened = nil, 0
+		all = nil
+		unopened = 0
 		for p, err := range use.Pins(ctx, url.Values{"group": {group}}) {
 			switch {
 			case err != nil:
@@ -97,7 +99,8 @@ func listWholeGroup(con *console.Console, cmd *cobra.Command, group string) erro
 	if err := connect.OfferDaemon(con, cmd, "A group needs a running daemon."); err != nil {
 		return err
 	}
-	isUnconfirmed, hasUnopened := false, false
+	isUnconfirmed := false
+	hasUnopened := false
 	err := connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
 		columns := []human.Column{{Header: "NAME"}, {Header: "SIZE", IsNumber: true}, {Header: "NOTE", IsProse: true}}
 		return console.PrintListing(con, use.Pins(ctx, url.Values{"group": {group}}), "nothing is pinned", columns, func(p groups.PinLine) (string, []string) {
@@ -118,9 +121,12 @@ func listWholeGroup(con *console.Console, cmd *cobra.Command, group string) erro
 
 func formatPinEntry(group string, p groups.PinLine, style console.Style) (line string, cells []string) {
 	if p.Sealed != nil {
-		p.ID, p.Kind, p.Size = p.Sealed.ID, p.Sealed.Kind, p.Sealed.Size
+		p.ID = p.Sealed.ID
+		p.Kind = p.Sealed.Kind
+		p.Size = p.Sealed.Size
 	}
-	name, size := human.Name(formatPinRequest(group, p), p.Kind), human.Size(p.Size)
+	name := human.Name(formatPinRequest(group, p), p.Kind)
+	size := human.Size(p.Size)
 	line = fmt.Sprintf("%9s  %s  %s", size, style.Dim(p.ID.Short()), name)
 	if p.IsUnopened() {
 		const note = "this device can't open it now"

@@ -80,7 +80,8 @@ func getEach(con *console.Console, cmd *cobra.Command, all []string, f getFlags,
 	if err != nil {
 		return 0, err
 	}
-	f.output, f.isOneOfMany = "", true
+	f.output = ""
+	f.isOneOfMany = true
 	defer con.SumUpVerified()()
 	for _, what := range all {
 		err := runGet(con, cmd, what, f)

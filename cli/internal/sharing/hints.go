@@ -41,7 +41,8 @@ func addNotSharedHint(ctx context.Context, use *connect.Session, what string, er
 	if e := fault.Of(err); e == nil || e.Kind != fault.KindNotShared {
 		return err
 	}
-	spelled, elsewhere := map[string]string{}, ""
+	spelled := map[string]string{}
+	elsewhere := ""
 	for l, listErr := range use.Shares(ctx) {
 		if listErr != nil || len(spelled) == sharesSearchedMax {
 			return err

@@ -108,7 +108,8 @@ func requireVersion(entries iter.Seq2[control.Listed, error]) iter.Seq2[control.
 
 func listShares(ctx context.Context, con *console.Console, use *connect.Session, devices human.Devices) error {
 	var marks human.NameWarnings
-	forOthers, hasMissing := false, false
+	forOthers := false
+	hasMissing := false
 	defer func() {
 		con.Out.Flush() // the note belongs below the list
 		if hasMissing && con.IsBrief() {
@@ -131,7 +132,9 @@ func listShares(ctx context.Context, con *console.Console, use *connect.Session,
 	err := console.PrintListing(con, shares, "nothing is shared; p2pshare add PATH shares a file", columns, func(l control.Listed) (string, []string) {
 		forOthers = forOthers || (!l.Kept && !l.HeldBack)
 		hasMissing = hasMissing || l.State == string(share.StateMissing)
-		remarks, warning, note := listShareRemarks(l, devices), marks.Add(l.Name), human.NoteSuffix(l.Note)
+		remarks := listShareRemarks(l, devices)
+		warning := marks.Add(l.Name)
+		note := human.NoteSuffix(l.Note)
 		return shareLine(l, remarks, con.OutStyle()) + warning + note, []string{human.Name(l.Name, l.Kind), human.Size(l.Size),
 			briefStateText(l, con.OutStyle()), con.TildePath(l.Path), human.Remarks(append(remarks, warning, note)...)}
 	})
@@ -153,7 +156,8 @@ func (d *downloadSum) takeFrom(shares iter.Seq2[control.Listed, error]) iter.Seq
 		for l, err := range shares {
 			isSummed := l.Download && l.Lacking == 0
 			if isSummed && l.State == string(share.StateShared) {
-				d.count, d.size = d.count+1, d.size+l.Size
+				d.count++
+				d.size += l.Size
 			}
 			if !isSummed && !yield(l, err) {
 				return

@@ -70,7 +70,8 @@ func runServeLink(con *console.Console, cmd *cobra.Command, what string, f serve
 	if err != nil {
 		return console.ExplainUnmountedTarget(s.Home, f.Receive, err)
 	}
-	req.Peers, req.WebPage = s.TakePeersForRequest(), s.TakeWebPageForRequest()
+	req.Peers = s.TakePeersForRequest()
+	req.WebPage = s.TakeWebPageForRequest()
 	return connect.Run(cmd.Context(), con, s, connect.NeedServing, func(ctx context.Context, use *connect.Session) error {
 		began := time.Now()
 		end, err := use.ServeLink(ctx, req, func(e api.Event) { printLinkEvent(con, e) })
@@ -90,7 +91,8 @@ func runServeLink(con *console.Console, cmd *cobra.Command, what string, f serve
 
 func (f *serveLinkFlags) makeRequest(cmd *cobra.Command, what string) (req links.ServeLinkRequest, err error) {
 	req = f.ServeLinkRequest
-	req.What, req.Expire = what, f.expire.Seconds()
+	req.What = what
+	req.Expire = f.expire.Seconds()
 	if what == "" && f.Receive == "" {
 		return req, console.UsageError(cmd, "serve-link needs WHAT, or --receive DIR for files that others send")
 	}

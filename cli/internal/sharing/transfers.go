@@ -84,9 +84,11 @@ func printRecentAndRunning(ctx context.Context, con *console.Console, use *conne
 	}
 	printActivity(con, rows, false)
 	devices := con.Devices()
-	noteIfEmpty, gap := "there are no transfers", ""
+	noteIfEmpty := "there are no transfers"
+	gap := ""
 	if len(rows) > 0 {
-		noteIfEmpty, gap = "", "\n"
+		noteIfEmpty = ""
+		gap = "\n"
 	}
 	return console.PrintListing(con, use.Transfers(ctx), noteIfEmpty, human.TransferColumns(), func(t jobs.Transfer) (string, []string) {
 		con.Out.WriteString(gap)

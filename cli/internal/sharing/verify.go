@@ -81,9 +81,11 @@ func printVerified(con *console.Console, v *control.Verified) {
 		}
 		return
 	}
-	name, where := share.Escape(string(v.Name)), share.Escape(v.Path)
+	name := share.Escape(string(v.Name))
+	where := share.Escape(v.Path)
 	if v.Held {
-		name, where = "held for a group", ""
+		name = "held for a group"
+		where = ""
 	}
 	if con.IsBrief() && v.Held {
 		where = con.FormatID(v.ID) // it has no name

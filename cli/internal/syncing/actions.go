@@ -57,7 +57,9 @@ func runAction(con *console.Console, cmd *cobra.Command, name, path string, f sy
 	defer cancel()
 	need := connect.NeedHome
 	if pathActions[name].needsDevices {
-		need, s.SharesNothing, s.OwnFolder = connect.NeedServing, true, path
+		need = connect.NeedServing
+		s.SharesNothing = true
+		s.OwnFolder = path
 	}
 	return connect.Run(ctx, con, s, need, func(ctx context.Context, use *connect.Session) error {
 		a := &action{f, con, use, path}
@@ -153,7 +155,8 @@ const handOverMax = 10 * time.Second
 
 // awaitDevices lets the other devices take a change before this peer ends.
 func (a *action) awaitDevices(ctx context.Context, dir string) {
-	library, limit := a.use.Own.Library, time.After(handOverMax)
+	limit := time.After(handOverMax)
+	library := a.use.Own.Library
 	for late := false; ; {
 		changed := library.SyncingChanged()
 		folder, _ := library.DescribeSync(dir) // after an error, it has no devices

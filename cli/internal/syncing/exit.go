@@ -93,7 +93,8 @@ func (o *singleSync) beginOrJoin(ctx context.Context, use *connect.Session) erro
 	if err != nil {
 		return err
 	}
-	joined, only := o.req.Code != "", o.req.Only
+	joined := o.req.Code != ""
+	only := o.req.Only
 	o.req = control.SyncRequest{Dir: d.Dir, Expire: o.req.Expire, NoCodeIfJoined: o.req.NoCodeIfJoined} // a code works once
 	w := o.watcher
 	switch {
@@ -102,7 +103,9 @@ func (o *singleSync) beginOrJoin(ctx context.Context, use *connect.Session) erro
 		o.chosen = only
 	case d.Code != "":
 		printInvitation(o.con, d)
-		w.use, w.shown[d.Dir], w.invited = use, d, d
+		w.use = use
+		w.shown[d.Dir] = d
+		w.invited = d
 		w.presentReach(ctx)
 		err = w.watchFoldersAndInput(ctx, use, nil)
 		o.invites = err != nil // the next peer makes another code

@@ -68,7 +68,8 @@ func (f *syncFlags) listActions(cmd *cobra.Command) (actions []string) {
 }
 
 func (f *syncFlags) checkArgs(cmd *cobra.Command, args []string) error {
-	changed, actions := cmd.Flags().Changed, f.listActions(cmd)
+	changed := cmd.Flags().Changed
+	actions := f.listActions(cmd)
 	f.action = strings.Join(actions, "")
 	switch {
 	case len(actions) > 1:
@@ -139,7 +140,9 @@ func splitSyncArgs(cmd *cobra.Command, args []string) (code, dir string, err err
 		}
 		return "", "", refusal
 	}
-	all, front, last := strings.Join(args, " "), strings.Join(args[:len(args)-1], " "), args[len(args)-1]
+	all := strings.Join(args, " ")
+	front := strings.Join(args[:len(args)-1], " ")
+	last := args[len(args)-1]
 	isCode := func(text string) bool {
 		link, err := share.ParseCodeLink(text)
 		return err == nil && !link.Code.Long()
@@ -150,7 +153,8 @@ func splitSyncArgs(cmd *cobra.Command, args []string) (code, dir string, err err
 	case (isCode(all) && console.IsTypedCode(args)) || (share.LooksLikeCode(all) && !share.LooksLikeCode(front)):
 		code = all
 	case (front[0] >= '0' && front[0] <= '9') || share.LooksLikeCode(front):
-		code, dir = front, last
+		code = front
+		dir = last
 	default:
 		if err := console.CheckUnquotedPath(cmd, args); err != nil {
 			return "", "", err

@@ -118,7 +118,8 @@ func splitChanges(all []share.SyncChange) (saved, deleted []share.SyncChange) {
 
 // undoChanges asks for the plan first. The second request then names its step, even if another one has begun meanwhile.
 func (a *action) undoChanges(ctx context.Context) error {
-	con, req := a.con, syncfiles.UndoRequest{Path: a.path, Step: a.undoStep, Time: a.undoTime, Version: a.undoVersion, DryRun: true}
+	con := a.con
+	req := syncfiles.UndoRequest{Path: a.path, Step: a.undoStep, Time: a.undoTime, Version: a.undoVersion, DryRun: true}
 	if !a.undoTime.IsZero() {
 		con.PrintInfo("time      %s", human.PastText(a.undoTime, time.Now()))
 	}
@@ -147,7 +148,8 @@ func (a *action) undoChanges(ctx context.Context) error {
 			return err
 		}
 	}
-	req.DryRun, req.Through = false, o.Through
+	req.DryRun = false
+	req.Through = o.Through
 	o, err = a.sendRequest(ctx, syncfiles.PathUndo, req)
 	if err != nil {
 		return err

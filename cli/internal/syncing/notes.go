@@ -34,7 +34,8 @@ func (n *Notes) PrintNews(folders []share.Synced, now time.Time) (pending bool) 
 	before := n.folders
 	n.folders = map[string]notedFolder{}
 	for _, f := range folders {
-		d, noted := control.NewSyncedDir(f), before[f.Dir]
+		d := control.NewSyncedDir(f)
+		noted := before[f.Dir]
 		pending = n.printState(d, &noted, now) || pending
 		n.printFileCounts(d, &noted)
 		n.folders[f.Dir] = noted
@@ -48,7 +49,8 @@ func (n *Notes) printState(d *control.SyncedDir, noted *notedFolder, now time.Ti
 		if noted.cause != "" {
 			con.PrintNote("%s is up to date again", con.TildePath(d.Dir))
 		}
-		noted.blockedSince, noted.cause = time.Time{}, ""
+		noted.blockedSince = time.Time{}
+		noted.cause = ""
 	}
 	cause := fmt.Sprint(d.State, d.ProblemKey, d.ProblemValues["why_key"])
 	if d.State == share.FollowAsking { // a busy folder is not up to date between two questions
@@ -77,5 +79,7 @@ func (n *Notes) printFileCounts(d *control.SyncedDir, noted *notedFolder) {
 	note("conflict copies", d.Copies, noted.copies)
 	note("kept files, which may be the only copies", d.Kept, noted.kept)
 	note("files whose newest version no device has", d.Lost, noted.lost)
-	noted.copies, noted.kept, noted.lost = d.Copies, d.Kept, d.Lost
+	noted.copies = d.Copies
+	noted.kept = d.Kept
+	noted.lost = d.Lost
 }

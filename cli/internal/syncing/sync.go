@@ -125,7 +125,8 @@ func runSync(con *console.Console, cmd *cobra.Command, args []string, f syncFlag
 		req.Exclude = patterns[req.Dir]
 		req.NoCodeForPatterns = req.Code == "" && !cmd.Flags().Changed("expire")
 	}
-	req.Expire, req.Only = f.expire.Seconds(), relativeTo(req.Dir, f.only)
+	req.Only = relativeTo(req.Dir, f.only)
+	req.Expire = f.expire.Seconds()
 	req.NoCodeIfJoined = f.exit && !cmd.Flags().Changed("expire")
 	return startSyncing(con, cmd, req, f.exit)
 }
@@ -193,7 +194,9 @@ func startSyncing(con *console.Console, cmd *cobra.Command, req control.SyncRequ
 			if err != nil {
 				return err
 			}
-			w.use, w.shown[d.Dir], dir = use, d, d.Dir
+			w.use = use
+			w.shown[d.Dir] = d
+			dir = d.Dir
 			switch {
 			case req.Code != "":
 				printJoined(con, d)
@@ -279,7 +282,8 @@ const (
 // awaitQuickScan returns the state of a folder with a new code when its files are read, or when that takes too long.
 func awaitQuickScan(ctx context.Context, use *connect.Session, d *control.SyncedDir) (*control.SyncedDir, error) {
 	for start := time.Now(); d.State == share.FollowUpdating; {
-		waited, isBusy := time.Since(start), d.Total > 0 || len(d.Devices) > 0
+		waited := time.Since(start)
+		isBusy := d.Total > 0 || len(d.Devices) > 0
 		if waited > walkMax || (waited > readMax && isBusy) {
 			break
 		}
@@ -291,8 +295,12 @@ func awaitQuickScan(ctx context.Context, use *connect.Session, d *control.Synced
 				return nil, err
 			}
 			if now.Dir == d.Dir {
-				now.Code, now.Expires = d.Code, d.Expires
-				d.Synced, d.Kind, d.ProblemKey, d.ProblemValues = now.Synced, now.Kind, now.ProblemKey, now.ProblemValues
+				now.Code = d.Code
+				now.Expires = d.Expires
+				d.Synced = now.Synced
+				d.Kind = now.Kind
+				d.ProblemKey = now.ProblemKey
+				d.ProblemValues = now.ProblemValues
 			}
 		}
 	}

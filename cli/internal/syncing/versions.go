@@ -36,7 +36,8 @@ func (a *action) listVersions(ctx context.Context) (versions []share.FileVersion
 
 // printVersions prints the versions of a file, unless it has only its current one.
 func (a *action) printVersions(ctx context.Context) {
-	con, versions := a.con, a.listVersions(ctx)
+	versions := a.listVersions(ctx)
+	con := a.con
 	earlier := slices.IndexFunc(versions, func(v share.FileVersion) bool { return !v.Current })
 	if earlier < 0 {
 		return

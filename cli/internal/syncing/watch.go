@@ -58,7 +58,8 @@ func (w *folderWatcher) isOnTerminal() bool {
 // presentReach prints where the code works. If the user has not chosen how to find peers on other networks, it also
 // says how to reach them. On a terminal that is the line i, so it starts reading lines.
 func (w *folderWatcher) presentReach(ctx context.Context) {
-	con, text := w.con, human.Reach(w.invited.Reach, w.invited.Obstacles)
+	text := human.Reach(w.invited.Reach, w.invited.Obstacles)
+	con := w.con
 	if now, err := w.use.SwitchIPFS(ctx, control.IPFSRequest{}); err == nil && now.Ask && w.use.Settings.LacksWANChoice() {
 		if w.isOnTerminal() && console.PrepareReading(con.IO.In) {
 			w.lines = console.ReadLines(con.IO.In)
@@ -102,7 +103,8 @@ func (w *folderWatcher) watchFoldersAndInput(ctx context.Context, use *connect.S
 
 // printFolder prints the devices that have joined or left a folder, and its state if that has changed.
 func (w *folderWatcher) printFolder(d *control.SyncedDir) {
-	con, before := w.con, w.shown[d.Dir]
+	con := w.con
+	before := w.shown[d.Dir]
 	w.shown[d.Dir] = d
 	describe := func(d *control.SyncedDir) string {
 		return stateLine(con, d, false) + strings.Join(attentionLines(con, d), "\n")
@@ -136,7 +138,8 @@ func devicesOnlyIn(d, other *control.SyncedDir) (names []string) {
 
 // printInvitationNews prints the news about the code of this command, and reports whether that code is still open.
 func (w *folderWatcher) printInvitationNews(dirs []*control.SyncedDir) (stillOpen bool) {
-	con, before := w.con, w.invited
+	con := w.con
+	before := w.invited
 	if before == nil {
 		return false
 	}
@@ -151,7 +154,10 @@ func (w *folderWatcher) printInvitationNews(dirs []*control.SyncedDir) (stillOpe
 		con.PrintNote("the code works no longer; p2pshare sync %s makes another one", con.FolderArgument(before.Dir))
 	default:
 		now := *dirs[i]
-		now.Code, now.Expires, now.Devices, w.invited = before.Code, before.Expires, before.Devices, &now
+		now.Code = before.Code
+		now.Expires = before.Expires
+		now.Devices = before.Devices
+		w.invited = &now
 		if now.CodeProblem != "" && now.CodeProblem != before.CodeProblem {
 			warning := offers.MeetingWarning(now.CodeProblem, now.CodeProblemKey)
 			con.PrintEventAsWarning(warning, warning.Message)

@@ -145,7 +145,8 @@ func AddMembers(a *wire.Answer, s *pinset.State, plan *pinset.Plan, silent map[p
 			return
 		}
 		w := newMember(s, x)
-		w.Suspect, w.Planned = silent[x.Peer] && !x.Away && w.Roles.Has(pinset.RoleStorage), planned[x.Peer]
+		w.Suspect = silent[x.Peer] && !x.Away && w.Roles.Has(pinset.RoleStorage)
+		w.Planned = planned[x.Peer]
 		a.Members = append(a.Members, w)
 		room -= maxMemberJSONSize(x)
 	}
@@ -195,7 +196,8 @@ func AddChanges(a *wire.Answer, s *pinset.State, after uint64, limit int) {
 func NewPin(s *pinset.State, p pinset.Pin) report.Pin {
 	w := report.Pin{ID: p.ID, Kind: p.Kind, Size: p.Size, Replicas: p.Replicas, Expires: p.Expires, By: p.By, Index: p.Index, Source: p.Source}
 	for _, b := range s.NamesOf(p.ID) {
-		w.Names, w.Dates = append(w.Names, b.Name), append(w.Dates, findDate(s, b))
+		w.Names = append(w.Names, b.Name)
+		w.Dates = append(w.Dates, findDate(s, b))
 	}
 	return w
 }
@@ -237,7 +239,9 @@ func selectScores(all []report.Score, holders []report.Peer) (scores []report.Sc
 
 // addPlacement sets the fields of p that list members.
 func addPlacement(p *report.Pin, pin pinset.Pin, place pinset.Placement, sound map[pinset.Peer]bool, heard lead.MemberReports, explain bool) {
-	p.Wanted, p.Holders, p.Unproven = place.Wanted, place.Holders, pin.Unproven
+	p.Wanted = place.Wanted
+	p.Holders = place.Holders
+	p.Unproven = pin.Unproven
 	for _, c := range pin.Copies {
 		switch {
 		case !sound[c] || heard.Silent[c]:

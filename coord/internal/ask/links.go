@@ -132,11 +132,13 @@ func (l *Links) dialMember(ctx context.Context, k streamKey, to peer.AddrInfo, o
 		err = wire.ErrStopped
 	}
 	if err != nil {
-		d.err, d.cancelled = err, ctx.Err() != nil
+		d.cancelled = ctx.Err() != nil
+		d.err = err
 		return
 	}
 	c := NewConn(s, a.Nonce)
-	d.conn, l.open[k] = c, c
+	d.conn = c
+	l.open[k] = c
 	l.wg.Go(func() {
 		c.Read()
 		l.mu.Lock()
@@ -283,9 +285,13 @@ const (
 // WriteID returns the same ID for writes that request the same change, even if for example their sequence
 // numbers differ.
 func WriteID(g record.GroupID, r wire.Request) content.ID {
-	r.Client, r.Seq, r.Source, r.Token = [16]byte{}, 0, nil, nil
+	r.Client = [16]byte{}
+	r.Seq = 0
+	r.Source = nil
+	r.Token = nil
 	if r.Op == wire.OpPin {
-		r.TTL, r.Expires = 0, min(r.Expires, 1)
+		r.TTL = 0
+		r.Expires = min(r.Expires, 1)
 	}
 	text, err := json.Marshal(r)
 	if err != nil {

@@ -140,7 +140,8 @@ func Read(r io.Reader) (e node.Envelope, h Header, s *pinset.State, err error) {
 	if err != nil {
 		return invalid("%w", err)
 	}
-	sum, size := sha256.New(), counter(0)
+	sum := sha256.New()
+	size := counter(0)
 	body := io.TeeReader(io.LimitReader(in, h.Size), io.MultiWriter(sum, &size))
 	s, err = pinset.Decode(body)
 	if err != nil {

@@ -50,7 +50,8 @@ func (f *Follower) CacheName(lookup string, b *pinset.Binding, index uint64) {
 func (f *Follower) CachePins(list PinList, index uint64) error {
 	f.mu.Lock()
 	f.pins = list.cached
-	f.pins.Index, f.pins.At = index, time.Now().UnixMilli()
+	f.pins.Index = index
+	f.pins.At = time.Now().UnixMilli()
 	f.pinsSaved = time.Now()
 	pins := f.pins
 	f.mu.Unlock()
@@ -81,7 +82,9 @@ func (f *Follower) ConfirmPins(index uint64) (current bool, err error) {
 // saveAges writes the answers that have arrived in this run, with their present ages.
 func (f *Follower) saveAges() {
 	f.mu.Lock()
-	hasAnswers, hasPins, pins := !f.saved.IsZero(), !f.pinsSaved.IsZero(), f.pins
+	hasAnswers := !f.saved.IsZero()
+	hasPins := !f.pinsSaved.IsZero()
+	pins := f.pins
 	f.mu.Unlock()
 	if hasAnswers {
 		f.updateCache(true, func(*cachedAnswers) {})
@@ -95,7 +98,8 @@ func (f *Follower) saveAges() {
 // ErrNotCached, wire.ErrNotFound.
 func (f *Follower) Resolve(lookup string) (pinset.Binding, report.Freshness, error) {
 	f.mu.Lock()
-	names, pins := f.names, f.pins
+	names := f.names
+	pins := f.pins
 	f.mu.Unlock()
 	b, index, at, err := resolveNameFromCache(names, pins, lookup)
 	return b, cachedFreshness(index, at), err
@@ -146,7 +150,10 @@ func (f *Follower) CacheStatus(st report.Status) {
 	was := f.names.Status
 	f.mu.Unlock()
 	changed := was == nil || was.Commit != st.Commit || was.Leader != st.Leader
-	f.updateCache(changed, func(k *cachedAnswers) { k.Status, k.At = &st, time.Now().UnixMilli() })
+	f.updateCache(changed, func(k *cachedAnswers) {
+		k.Status = &st
+		k.At = time.Now().UnixMilli()
+	})
 	f.updateMembersAndEpoch(nil, st.Epoch)
 }
 

@@ -109,7 +109,8 @@ func (a *entryAges) addElapsedTime(now, wall time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.at.IsZero() {
-		a.at, a.began = now, now
+		a.at = now
+		a.began = now
 	}
 	passed := now.Sub(a.at).Milliseconds()
 	a.at = a.at.Add(time.Duration(passed) * time.Millisecond)
@@ -127,7 +128,9 @@ func (a *entryAges) addElapsedTime(now, wall time.Time) {
 	case abs(ahead) <= clockSlack.Milliseconds():
 		a.Ahead = 0
 	case a.Ahead == 0 || (ahead > 0) != (a.Ahead > 0) || abs(ahead) < abs(a.Ahead)-clockSlack.Milliseconds():
-		a.Ahead, a.Since, a.From = ahead, a.Lived, a.Seen
+		a.Ahead = ahead
+		a.Since = a.Lived
+		a.From = a.Seen
 	case a.Lived-a.Since < wait:
 	case rested:
 		a.Lived += a.Ahead
@@ -151,15 +154,19 @@ func (a *entryAges) recordClockOffsets(s *pinset.State, wall time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if s.Index() < a.Seen { // the log was replaced by a shorter one
-		a.Seen, a.Marks = 0, nil
+		a.Seen = 0
+		a.Marks = nil
 	}
 	var first, last uint64
 	var least, latest int64
 	for c := range s.Log(a.Seen) {
 		if first == 0 {
-			first, least = c.Index, c.At
+			first = c.Index
+			least = c.At
 		}
-		last, latest, least = c.Index, c.At, min(least, c.At)
+		last = c.Index
+		latest = c.At
+		least = min(least, c.At)
 	}
 	if last == 0 {
 		return
@@ -171,9 +178,11 @@ func (a *entryAges) recordClockOffsets(s *pinset.State, wall time.Time) {
 		least = latest
 	}
 	if a.Seen == 0 { // use the first mark for all earlier entries too, because it is unknown which clock has set their times
-		first, least = 0, min(latest, wall.UnixMilli())
+		first = 0
+		least = min(latest, wall.UnixMilli())
 	}
-	a.Seen, a.changed = last, true
+	a.Seen = last
+	a.changed = true
 	mark := ageMark{first, least - a.Lived}
 	if n := len(a.Marks); n > 0 && abs(mark.Offset-a.Marks[n-1].Offset) <= markSlack.Milliseconds() {
 		return

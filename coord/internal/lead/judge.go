@@ -89,7 +89,8 @@ func (l *Leader) handOverAfterRepair(ctx context.Context, n *raftnode.Node) {
 // distrustIfMoreProofsFail checks more replicas of a member that failed a proof. If too many of them fail, it
 // commits that no replica of the member counts; see mustDistrust.
 func (l *Leader) distrustIfMoreProofsFail(ctx context.Context, n *raftnode.Node, state *pinset.State, p pinset.Peer) {
-	asked, failed := 0, 0
+	asked := 0
+	failed := 0
 	for _, id := range replica.SampleReplicas(state, p, judgeMore) {
 		err := l.Member.Prove(ctx, state, p, id)
 		l.Log.Debug("a member that is doubted was asked for another copy", "peer", p, "id", id, "err", err)

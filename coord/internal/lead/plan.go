@@ -134,7 +134,8 @@ func (plan *draftPlan) planLossOfVote(v View, m report.Member) {
 
 // countNewVotes returns how many of the learners that wait for a vote get one, given the number of voters.
 func (v View) countNewVotes(voters int) int {
-	atOnce, ready := 0, 0
+	atOnce := 0
+	ready := 0
 	for _, m := range v.Members {
 		switch {
 		case m.Vote == pinset.Voter || !m.MayVote || !v.Ready[m.Peer]:

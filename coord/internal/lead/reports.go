@@ -60,7 +60,10 @@ type reportTracker struct {
 func (r *reportTracker) endTerm() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.heard, r.awaited, r.lost, r.pending = nil, nil, nil, nil
+	r.heard = nil
+	r.awaited = nil
+	r.lost = nil
+	r.pending = nil
 }
 
 type copyChange byte
@@ -81,8 +84,13 @@ func (r *reportTracker) beginTerm(term uint64) {
 	if r.term == term && r.heard != nil {
 		return
 	}
-	r.term, r.awaited, r.membersSeen, r.grace = term, map[pinset.Peer]time.Time{}, false, 0
-	r.heard, r.lost, r.pending = map[pinset.Peer]time.Time{}, map[pinset.Peer]bool{}, map[pinset.Peer]copyChanges{}
+	r.term = term
+	r.awaited = map[pinset.Peer]time.Time{}
+	r.membersSeen = false
+	r.grace = 0
+	r.heard = map[pinset.Peer]time.Time{}
+	r.lost = map[pinset.Peer]bool{}
+	r.pending = map[pinset.Peer]copyChanges{}
 }
 
 // CountStream counts an open stream of a member until end is called. When its last stream ends, the member is
@@ -208,7 +216,8 @@ func (r *reportTracker) takeDueChanges(now time.Time) map[pinset.Peer]copyChange
 		return nil
 	}
 	list := r.pending
-	r.pending, r.committed = map[pinset.Peer]copyChanges{}, now
+	r.pending = map[pinset.Peer]copyChanges{}
+	r.committed = now
 	return list
 }
 

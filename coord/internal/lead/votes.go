@@ -179,7 +179,8 @@ func ExplainWaiting(members []report.Member, m report.Member) string {
 	if m.Vote == pinset.Voter || !m.MayVote {
 		return ""
 	}
-	voters, waiting := 0, 0
+	voters := 0
+	waiting := 0
 	for _, x := range members {
 		switch {
 		case x.Vote == pinset.Voter:

@@ -91,6 +91,7 @@ func (pn *Pinner) readInventory(ctx context.Context, v version) Inventory {
 func (pn *Pinner) compareVersions(ctx context.Context, earlier, later version) (Difference, Inventory) {
 	files := pn.readInventory(ctx, later)
 	difference := Compare(pn.readInventory(ctx, earlier), files)
-	difference.EarlierSize, difference.Size = earlier.Size, later.Size
+	difference.EarlierSize = earlier.Size
+	difference.Size = later.Size
 	return difference, files
 }

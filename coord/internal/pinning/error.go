@@ -49,6 +49,7 @@ func (e *Error) OfKind(kind string) *Error {
 
 // WithKey sets the key and the values, and returns e.
 func (e *Error) WithKey(key string, values share.Values) *Error {
-	e.Key, e.Values = key, values
+	e.Key = key
+	e.Values = values
 	return e
 }

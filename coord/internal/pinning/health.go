@@ -39,7 +39,8 @@ func pollExpectedHealth(ctx context.Context, cl Client, p report.Pin) (_ report.
 	ctx, cancel := context.WithTimeout(ctx, diskPollWait)
 	defer cancel()
 	holdings := cl.Holdings(ctx, []report.Pin{p})[p.ID]
-	h, volunteers := replica.HealthOf(p, holdings), replica.ListVolunteers(p, holdings)
+	h := replica.HealthOf(p, holdings)
+	volunteers = replica.ListVolunteers(p, holdings)
 	if h.DiskFull != "" || h.DiskBroken != "" || len(volunteers) > 0 {
 		return h, volunteers
 	}
@@ -48,7 +49,9 @@ func pollExpectedHealth(ctx context.Context, cl Client, p report.Pin) (_ report.
 
 func (job *Job) setHealth(p report.Pin, h report.PinHealth, anyStoresNothing bool) {
 	job.Holders = append([]report.Peer{}, p.Holders...)
-	job.State, job.Verified, job.Wanted = h.String(), h.Verified, h.Wanted
+	job.State = h.String()
+	job.Verified = h.Verified
+	job.Wanted = h.Wanted
 	job.Expires = p.Expiry().UTC()
 	job.remedy, _ = SuggestRemedy(p, h, anyStoresNothing)
 	job.Remedy = job.remedy.String()

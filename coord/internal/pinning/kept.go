@@ -73,7 +73,8 @@ func (pn *Pinner) aliasOf(device report.Peer) string {
 
 func pinUnderSecondName(ctx context.Context, cl Client, v version, second share.Name) error {
 	o := v.PinOptions
-	o.Name, o.Expect = second, report.ExpectAny
+	o.Name = second
+	o.Expect = report.ExpectAny
 	_, err := cl.Pin(ctx, o)
 	return err
 }

@@ -27,7 +27,8 @@ type originalChecks struct {
 func (job *Job) recordVerdict() {
 	f := job.listFacts()
 	job.Verdict = JudgeOriginal(f)
-	job.InPlace, job.OnlyHere = f.IsInPlace(), f.IsOnlyHere()
+	job.InPlace = f.IsInPlace()
+	job.OnlyHere = f.IsOnlyHere()
 }
 
 // JudgeOldAnswer returns the verdict for the answer of a daemon that sends none. mayGo is that daemon's own opinion, and waited

@@ -129,7 +129,8 @@ type otherFolder struct {
 // returns the last version from that path, which is zero if there is none.
 func (r *replacer) findOtherFolder(ctx context.Context, last version) (_ *otherFolder, own version, _ error) {
 	origins := r.pinner.origins.read(r.key())
-	path, lastPath := r.pathForUser(), origins.PathOf(last.ID)
+	path := r.pathForUser()
+	lastPath := origins.PathOf(last.ID)
 	isOtherPath := path != "" && lastPath != "" && path != lastPath
 	if !isOtherPath || r.here.downloaded == last.ID {
 		return nil, own, nil

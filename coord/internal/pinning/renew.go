@@ -52,7 +52,8 @@ func (pn *Pinner) renewPin(ctx context.Context, o *ownedPin, p report.Pin) (*Job
 	}
 	pn.finishRecord(ctx, job.here, false, nil)
 	isNew := job.ID != o.id
-	o.id, o.leftOut = job.ID, job.here.restless
+	o.id = job.ID
+	o.leftOut = job.here.restless
 	if isNew {
 		o.renewals = o.renewals.After(pn.listChanged(ctx, before, pn.describeShared(*o, p)))
 	}
@@ -79,8 +80,12 @@ func (pn *Pinner) listChanged(ctx context.Context, before Inventory, now version
 // continueWith makes job describe the renewed pin, and keeps what the request itself has replaced and shared.
 func (job *Job) continueWith(renewed *Job) {
 	job.Renewed = job.Renewed || renewed.ID != job.ID
-	job.ID, job.Index, job.Kind = renewed.ID, renewed.Index, renewed.Kind
-	job.LeftOut, job.Problems, job.here.restless = renewed.LeftOut, renewed.Problems, renewed.here.restless
+	job.ID = renewed.ID
+	job.Index = renewed.Index
+	job.Kind = renewed.Kind
+	job.LeftOut = renewed.LeftOut
+	job.Problems = renewed.Problems
+	job.here.restless = renewed.here.restless
 	job.Changes = cmp.Or(renewed.Changes, job.Changes)
 	forOthers := slices.DeleteFunc(job.Kept, func(k report.KeptVersion) bool { return k.Device == "" && k.Path == "" })
 	job.Kept = append(forOthers, renewed.Kept...)

@@ -117,7 +117,8 @@ func (pn *Pinner) completeUnpin(ctx context.Context, cl Client, id content.ID, n
 	var unneeded []content.ID
 	pins, err := cl.PinsOf(ctx, []content.ID{id}, wire.ReadStale)
 	if err == nil && len(pins) == 0 { // after an error, the names are removed anyway
-		done.ID, unneeded = id, []content.ID{id}
+		done.ID = id
+		unneeded = []content.ID{id}
 	}
 	if !deleteNow {
 		return nil
@@ -157,7 +158,8 @@ func listEarlierVersions(ctx context.Context, cl Client, names []string, last co
 // DeleteEarlierVersion answers a request for NAME#ID if that is not the current version. It returns unknown if there is no
 // such version.
 func (pn *Pinner) DeleteEarlierVersion(ctx context.Context, g report.Known, what share.What, unknown error, order UnpinOrder) (*report.Unpinned, error) {
-	cl, name := pn.groups.Client(g.ID), what.Name
+	cl := pn.groups.Client(g.ID)
+	name := what.Name
 	versions, _ := cl.Versions(ctx, name) // empty after an error
 	var ids []content.ID
 	for _, v := range versions.List {

@@ -147,12 +147,14 @@ func (w *Wait) countSufficient(p report.Pin) int {
 // ExplainTooFew returns the error for the step FailFew. remedy is what the user can do to get more replicas.
 func (w *Wait) ExplainTooFew(r Round, remedy string) error {
 	h := r.Health
-	cause, why := share.ErrNoSpace, "no other member has room"
+	cause := share.ErrNoSpace
+	why := "no other member has room"
 	switch {
 	case h.DiskFull != "":
 		why = "the disk of " + share.Escape(string(h.DiskFull)) + " has not enough free space"
 	case h.DiskBroken != "":
-		cause, why = nil, "the disk of "+share.Escape(string(h.DiskBroken))+" fails, is read-only or is not mounted"
+		cause = nil
+		why = "the disk of " + share.Escape(string(h.DiskBroken)) + " fails, is read-only or is not mounted"
 	case r.Pin.Lack == "members" && h.Health != report.HealthNoRoom:
 		why = "the group has too few members that store replicas"
 	}

@@ -74,7 +74,8 @@ func (c *codec) readOrWriteUint(v *uint64) {
 		c.fail(errCanonical)
 		return
 	}
-	*v, c.b = x, c.b[n:]
+	c.b = c.b[n:]
+	*v = x
 }
 
 func (c *codec) readOrWriteInt(v *int64) {

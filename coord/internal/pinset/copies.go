@@ -38,7 +38,8 @@ func (s *slots) withMember(p Peer) *slots {
 		free = len(w.peers)
 		w.peers = append(w.peers, shared{})
 	}
-	w.peers[free], w.byPeer[peer] = peer, slot(free+1)
+	w.peers[free] = peer
+	w.byPeer[peer] = slot(free + 1)
 	return w
 }
 
@@ -254,7 +255,8 @@ func (c *codec) readMembers(n int) (list []slot) {
 		x := c.slots.byPeer[p]
 		c.failOnReason(reasonUnless(x != 0, "a copy is of no member"),
 			reasonUnless(i == 0 || compareInterned(before, p) < 0, "copies are not in order"))
-		list, before = append(list, x), p
+		list = append(list, x)
+		before = p
 	}
 	return list
 }

@@ -190,7 +190,8 @@ func distributionWithoutMember(others, rung, left []uint64, i int) {
 // Content with n replicas is stored by the n members whose clocks ring first. So the member stores it if
 // fewer than n other clocks have already rung. others[k] is the probability that k other clocks have rung.
 func fractionStoredNow(others []uint64, classes []levelClass) (fraction uint64) {
-	sum, k := uint64(0), 0
+	sum := uint64(0)
+	k := 0
 	for _, c := range classes { // sorted by copies
 		for ; k < c.copies; k++ {
 			sum += others[k]

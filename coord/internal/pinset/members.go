@@ -238,7 +238,8 @@ func (c *Join) applyTo(s *State) (_ outcome, subject string) {
 		return o, ""
 	}
 	used := *t
-	used.UsedBy, used.UsedIndex = c.By, s.applied
+	used.UsedBy = c.By
+	used.UsedIndex = s.applied
 	putRecord(s, &s.tokens, &used)
 	s.putMember(&Member{Peer: c.By, Vote: Learner, MayVote: t.Role == AsVoter || t.Role == AsVoterAtOnce, NoStore: c.NoStore,
 		Capacity: c.Capacity, Zone: c.Zone, Addrs: c.Addrs, By: t.Issuer, At: c.At, Index: s.applied})
@@ -285,7 +286,11 @@ func (c *Epoch) applyTo(s *State) (_ outcome, subject string) {
 		return refusedOutcome(Invalid, tooManyPeers), ""
 	}
 	g := *s.group
-	g.Epoch, g.EpochBy, g.EpochAt, g.EpochIndex, g.EpochState = c.Epoch, c.By, c.At, s.applied, c.State
+	g.Epoch = c.Epoch
+	g.EpochBy = c.By
+	g.EpochAt = c.At
+	g.EpochIndex = s.applied
+	g.EpochState = c.State
 	replaceRecord(s, &s.group, &g)
 	if c.Admin != "" {
 		s.setGrantedRoles(c.Admin, s.grantedRoles(c.Admin)|RoleAdmin)

@@ -444,7 +444,8 @@ func (p *Plan) Loads() []Load {
 // does not count.
 func (p *Plan) Moves(to *Plan) (contents int, bytes int64) {
 	for i, j := 0, 0; i < len(p.entries) && j < len(to.entries); {
-		e, f := &p.entries[i], &to.entries[j]
+		e := &p.entries[i]
+		f := &to.entries[j]
 		switch c := e.compare(*f); {
 		case c < 0:
 			i++

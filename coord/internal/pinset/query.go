@@ -323,7 +323,8 @@ func (s *State) Removed(id content.ID) (last Binding, found bool) {
 	for p := range s.pasts.all() {
 		for _, v := range p.versions {
 			if v.id == id && v.index > last.Index {
-				last, found = v.toBinding(), true
+				last = v.toBinding()
+				found = true
 			}
 		}
 	}
@@ -379,7 +380,8 @@ func (s *State) FindExpired(wall int64, now func(index uint64) int64) (at int64,
 			before = min(before, gone)
 		}
 	}
-	tokens, looked := at, 0
+	tokens := at
+	looked := 0
 	at = 0
 	for p, earlier := range s.pinsExpiringBy(wall) {
 		looked++

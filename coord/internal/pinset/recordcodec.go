@@ -78,7 +78,9 @@ func (p *pin) readOrWriteFields(c *codec) {
 	if !c.reading {
 		o = p.origin.Value()
 	}
-	expires, holders, unproven := p.expiresAt(), p.holderSlots(), p.unprovenSlots()
+	expires := p.expiresAt()
+	holders := p.holderSlots()
+	unproven := p.unprovenSlots()
 	c.readOrWriteFixed(p.ref[:])
 	readOrWriteEnum(c, "kind", &p.kind)
 	c.readOrWriteInt(&p.size)
@@ -106,7 +108,8 @@ func (p *pin) readOrWriteFields(c *codec) {
 }
 
 func (n *name) readOrWriteFields(c *codec) {
-	lookup, display := n.lookupForm(), n.displayForm()
+	lookup := n.lookupForm()
+	display := n.displayForm()
 	c.readOrWriteText("lookup", &lookup, 1, LookupBytesMax)
 	c.readOrWriteDisplayName(&display, lookup, NameBytesMax)
 	if c.reading {

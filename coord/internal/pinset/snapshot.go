@@ -315,7 +315,8 @@ func (in *blockReader) readBytes(n int) []byte {
 func (in *blockReader) fillBuffer(n int) {
 	in.hashConsumed()
 	in.b = in.b[:copy(in.b, in.b[in.taken:])]
-	in.taken, in.counted = 0, 0
+	in.taken = 0
+	in.counted = 0
 	if in.err != nil {
 		return
 	}

@@ -54,7 +54,8 @@ func (t *table[T]) recordSortKey(r T) uint32 {
 
 func (t *table[T]) clone() table[T] {
 	c := *t
-	t.owner, c.owner = new(owner), new(owner)
+	t.owner = new(owner)
+	c.owner = new(owner)
 	return c
 }
 
@@ -137,7 +138,8 @@ func (t *table[T]) set(r T) (old T, replaced bool) {
 }
 
 func (t *table[T]) insertBelow(n *node[T], r T) (old T, replaced bool) {
-	key, at := t.recordSortKey(r), func(x T) int { return t.compare(x, r) }
+	key := t.recordSortKey(r)
+	at := func(x T) int { return t.compare(x, r) }
 	if n.children == nil {
 		i, found := n.searchItems(key, at)
 		if found {

@@ -185,7 +185,8 @@ func (c *codec) ID() uint64 {
 
 // Encode writes an entry to w, which must be an empty *bytes.Buffer.
 func (c *codec) Encode(l *raft.Log, w io.Writer) error {
-	b, from := c.written, len(c.written)
+	b := c.written
+	from := len(c.written)
 	b = binary.AppendUvarint(b, l.Index)
 	b = binary.AppendUvarint(b, l.Term)
 	b = binary.AppendUvarint(b, uint64(l.Type))
@@ -232,7 +233,8 @@ type aheadSync struct {
 }
 
 func (l *Log) startBackgroundSync() {
-	l.ahead.jobs, l.ahead.ended = make(chan aheadSync, 1), make(chan struct{})
+	l.ahead.jobs = make(chan aheadSync, 1)
+	l.ahead.ended = make(chan struct{})
 	go func() {
 		defer close(l.ahead.ended)
 		for j := range l.ahead.jobs {

@@ -85,7 +85,8 @@ func (w *walFiles) ensureSpareSegment() error {
 		return w.reason
 	}
 	w.reason = wrapDiskFullError(w.allocateSpareSegment())
-	w.spare, w.triedAt = w.reason == nil, time.Now()
+	w.spare = w.reason == nil
+	w.triedAt = time.Now()
 	return w.reason
 }
 
@@ -135,7 +136,8 @@ func (w *walFiles) allocateSpace(f *os.File, from, to int64) error {
 func (w *walFiles) discardSpareSegment() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.spare, w.reason = false, nil
+	w.spare = false
+	w.reason = nil
 	err := os.Remove(filepath.Join(w.dir, spareName))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil

@@ -293,7 +293,8 @@ func dropPageCaches(dir string) error {
 // A crash during this function leaves at most empty directories and a watermark of 0. The next call then
 // continues as for a new member.
 func createFilesIfNew(dir string, c Config, snapshots *Snapshots) error {
-	statePath, markPath := filepath.Join(dir, logDir, stateName), filepath.Join(dir, watermarkName)
+	statePath := filepath.Join(dir, logDir, stateName)
+	markPath := filepath.Join(dir, watermarkName)
 	if _, err := os.Stat(statePath); !errors.Is(err, fs.ErrNotExist) {
 		return err // nil if the file exists, because the member is not new; otherwise a disk error
 	}

@@ -80,7 +80,8 @@ func inspectSegments(dir string, segments []types.SegmentInfo) (segmentInspectio
 			err = verifyClosedSegment(b, info)
 			f.addRange(info.MinIndex, info.MaxIndex)
 		} else {
-			f.path, f.info = path, info
+			f.path = path
+			f.info = info
 			f.tail, err = verifyLastSegment(b, info)
 			f.addRange(info.MinIndex, info.BaseIndex+f.tail.entries-1)
 		}
@@ -148,7 +149,9 @@ func verifyLastSegment(b []byte, info types.SegmentInfo) (tail, error) {
 				t.entries++
 			}
 			begin = at + frameHeader
-			t.end, t.index, pending = int64(begin), index, nil
+			t.end = int64(begin)
+			t.index = index
+			pending = nil
 		}
 		at += frameHeader + len(payload) + paddingAfter(len(payload))
 	}

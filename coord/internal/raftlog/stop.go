@@ -50,7 +50,8 @@ func classifyReadError(what string, err error, known DamagedError) error {
 	if no, is := errors.AsType[syscall.Errno](err); is && no != syscall.EIO && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("read %s: %w", what, err)
 	}
-	known.Reason, known.err = what, err
+	known.Reason = what
+	known.err = err
 	return &known
 }
 

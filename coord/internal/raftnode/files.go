@@ -70,7 +70,8 @@ func (f *Files) loadSnapshotAndReplayLog(group pinset.Digest) error {
 		if err := machine.Restore(in); err != nil {
 			return err
 		}
-		f.Last, f.Term = newest.Index, newest.Term
+		f.Last = newest.Index
+		f.Term = newest.Term
 	}
 	last, err := f.log.LastIndex()
 	if err != nil {
@@ -86,7 +87,8 @@ func (f *Files) loadSnapshotAndReplayLog(group pinset.Digest) error {
 		if err := machine.Err(); err != nil {
 			return err
 		}
-		f.Last, f.Term = entry.Index, entry.Term
+		f.Last = entry.Index
+		f.Term = entry.Term
 	}
 	f.Last = max(f.Last, f.State.Index()) // the state can be newer than the snapshot's index, because AwaitEntry applies entries before Raft does
 	return nil

@@ -51,7 +51,8 @@ func (p *quietPipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raf
 // call AppendEntries again after 50 to 100 ms.
 func (t *ackCarrier) awaitIdleUntil(index uint64, until time.Time) (stayedIdle bool) {
 	t.mu.Lock()
-	next, busy := t.changed.Next(), t.stored > index || t.handing > 0
+	next := t.changed.Next()
+	busy := t.stored > index || t.handing > 0
 	t.mu.Unlock()
 	if r := t.raft.Load(); busy || (r != nil && r.State() != raft.Leader) {
 		return false
@@ -126,8 +127,11 @@ func (t *ackCarrier) recordSentAppend(id raft.ServerID, to raft.ServerAddress, a
 	m.commit = max(m.commit, args.LeaderCommitIndex)
 	if n := len(args.Entries); n > 0 {
 		last := args.Entries[n-1]
-		m.last, m.at = *args, time.Now()
-		m.last.Entries, m.last.PrevLogEntry, m.last.PrevLogTerm = nil, last.Index, last.Term
+		m.last = *args
+		m.at = time.Now()
+		m.last.Entries = nil
+		m.last.PrevLogEntry = last.Index
+		m.last.PrevLogTerm = last.Term
 		if !m.waiting {
 			m.waiting = true
 			time.AfterFunc(commitPause, func() { t.sendCommitIndexWhenDue(id, to, m) })
@@ -154,7 +158,8 @@ func (t *ackCarrier) sendCommitIndexWhenDue(id raft.ServerID, to raft.ServerAddr
 	case args.LeaderCommitIndex < args.PrevLogEntry || time.Since(m.at) < commitPause:
 		time.AfterFunc(commitPause, func() { t.sendCommitIndexWhenDue(id, to, m) })
 	default:
-		m.waiting, m.commit = false, args.LeaderCommitIndex
+		m.waiting = false
+		m.commit = args.LeaderCommitIndex
 		t.mu.Unlock()
 		t.Carrier.AppendEntries(id, to, &args, new(raft.AppendEntriesResponse)) // if this message is lost, Raft sends the commit index later
 		return

@@ -22,7 +22,8 @@ func (n *Node) ReadIndex(ctx context.Context) error {
 	if err := n.Fence(ctx); err != nil {
 		return err
 	}
-	term, commit := n.Raft.CurrentTerm(), n.Raft.CommitIndex()
+	term := n.Raft.CurrentTerm()
+	commit := n.Raft.CommitIndex()
 	if err := n.verifyLeadership(ctx, term); err != nil {
 		return err
 	}

@@ -101,7 +101,8 @@ func (r Epoch) Command(e node.Envelope, recovery peer.ID, self pinset.Peer, at i
 	c := &pinset.Epoch{Epoch: r.Epoch, State: r.State, Members: r.Members, Admin: r.Admin}
 	c.Header = pinset.Header{Client: pinset.Client(e.Signature[:len(pinset.Client{})]), Seq: 1, By: pinset.Peer(e.Sender.String()), At: at}
 	if e.Sender == recovery {
-		c.By, c.Signature = self, new(pinset.Signature(e.Signature))
+		c.Signature = new(pinset.Signature(e.Signature))
+		c.By = self
 	}
 	return c
 }
@@ -218,7 +219,8 @@ func (f File) Merge(records []node.Envelope, self pinset.Peer) (File, error) {
 		return f, err
 	}
 	if r.VoteOf(self) == 0 {
-		next.Removed, next.Begin = &Removal{By: pinset.Peer(last.Sender.String()), Epoch: next.Epoch}, false
+		next.Removed = &Removal{By: pinset.Peer(last.Sender.String()), Epoch: next.Epoch}
+		next.Begin = false
 	}
 	return next, nil
 }
@@ -246,8 +248,12 @@ func (f *File) setAdmins(admins []pinset.Peer) {
 // AddEpoch adds the record of the next epoch, which this member has to begin.
 func (f *File) AddEpoch(e node.Envelope, r Epoch) {
 	f.Epochs = append(f.Epochs, KnownEpoch{Record: e, Signers: f.Admins})
-	f.Epoch, f.Begin, f.Founding = r.Epoch, true, nil
-	f.Voters, f.MayVote, f.Joined = nil, nil, 0 // Joined is a log index, and the log of the new epoch may be shorter
+	f.Epoch = r.Epoch
+	f.Begin = true
+	f.Founding = nil
+	f.Voters = nil
+	f.MayVote = nil
+	f.Joined = 0 // Joined is a log index, and the log of the new epoch may be shorter
 	for _, m := range r.Members {
 		if m.Vote == pinset.Voter {
 			f.Voters = append(f.Voters, m.Peer)

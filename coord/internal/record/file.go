@@ -262,7 +262,11 @@ func (k KnownMember) Info() (peer.AddrInfo, error) {
 // SetRoster copies those fields of r that come from the group's state and from Raft's configuration. It
 // ignores the other fields of r.
 func (f *File) SetRoster(r File) {
-	f.Members, f.Voters, f.MayVote, f.Capacity, f.Founding = r.Members, r.Voters, r.MayVote, r.Capacity, nil
+	f.Members = r.Members
+	f.Voters = r.Voters
+	f.MayVote = r.MayVote
+	f.Capacity = r.Capacity
+	f.Founding = nil
 	f.setAdmins(r.Admins)
 }
 

@@ -29,7 +29,8 @@ func (r *Replicator) markIfCramped(lookup string) {
 		return
 	}
 	self, _ := r.State.Member(r.Self)
-	p.note.Cramped, p.note.CrampedCapacity = lookup, self.Capacity
+	p.note.Cramped = lookup
+	p.note.CrampedCapacity = self.Capacity
 	r.savePurposes(map[content.ID]Purpose{current.ID: p})
 }
 

@@ -90,7 +90,8 @@ func (r *Replicator) watchProgress(ctx context.Context, o *share.HoldOptions, m 
 	var done, checked int64
 	o.Progress = func(p share.Progress) {
 		if p.Done != done || p.Checked != checked { // this needs no lock, because Progress is not called concurrently
-			done, checked = p.Done, p.Checked
+			done = p.Done
+			checked = p.Checked
 			stall.Reset(fetchStall)
 		}
 		r.Copies.setProgress(m, p)

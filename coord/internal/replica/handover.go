@@ -29,7 +29,8 @@ func (r *Replicator) offerVersions(ctx context.Context, s *survey, versions []re
 // handOverVersions returns the versions that this member may delete, because the holders have just proved theirs. As with a
 // pin, that is none while the plan has too few holders.
 func (r *Replicator) handOverVersions(ctx context.Context, s *survey, wanted []report.Version) (proved map[content.ID]time.Time, isDone bool) {
-	proved, isDone = map[content.ID]time.Time{}, true
+	proved = map[content.ID]time.Time{}
+	isDone = true
 	for _, v := range s.listEarlierAt(r.Self) {
 		isWanted := slices.ContainsFunc(wanted, func(w report.Version) bool { return w.ID == v.ID })
 		lacksCopy := func(holder pinset.Peer) bool { return !s.hasCopy(holder, v.ID) }
@@ -142,7 +143,8 @@ func (s *survey) listLastRemains(member pinset.Peer) (list []EarlierCopy) {
 func (r *Replicator) surveyNamesAt(ctx context.Context, member pinset.Peer) iter.Seq[*survey] {
 	return func(yield func(*survey) bool) {
 		state, plan := r.Raft.Plan()
-		surveyor, labeled := r.newSurveyor(plan), r.Copies.listLabeledNames(r.Group)
+		surveyor := r.newSurveyor(plan)
+		labeled := r.Copies.listLabeledNames(r.Group)
 		for lookup := range state.ReplacedNames() {
 			if member == r.Self && !labeled[lookup] {
 				continue

@@ -42,7 +42,9 @@ func HealthOf(p report.Pin, has map[pinset.Peer]report.Holding) report.PinHealth
 	}
 	switch {
 	case h.Verified >= h.Wanted && h.Wanted > 0:
-		h.Health, h.DiskFull, h.DiskBroken = report.HealthOK, "", ""
+		h.Health = report.HealthOK
+		h.DiskFull = ""
+		h.DiskBroken = ""
 	case len(p.Unknown) > 0 && (h.Verified == 0 || h.Verified+len(p.Unknown) >= h.Wanted):
 		h.Health = report.HealthUnknown
 	case downloading && (h.Verified > 0 || len(p.Absent) == 0):

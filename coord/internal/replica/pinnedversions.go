@@ -46,8 +46,10 @@ func (r *Replicator) judgePinnedVersions(unplanned []content.ID, now time.Time) 
 			}
 			p, _ := r.Copies.findPurpose(v.ID, r.Group)
 			hasExpired := f == ended && now.Sub(laterTime(one.endedAt, p.Since)) >= r.Regret
-			one.lookup, one.move = lookup, r.judgeMove(lookup, current, v.ID, now)
-			one.fate, one.isPinned = f, true
+			one.lookup = lookup
+			one.move = r.judgeMove(lookup, current, v.ID, now)
+			one.fate = f
+			one.isPinned = true
 			if !hasExpired && one.move != moved {
 				fates[v.ID] = chooseLongerFate(fates[v.ID], one)
 			}

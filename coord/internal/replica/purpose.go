@@ -123,8 +123,10 @@ func (r *Replicator) recordPurposes(useful []pinRef) {
 			p = Purpose{Group: r.Group, Since: time.Now()}
 		}
 		pin, _ := r.State.Pin(ref.id)
-		p.Epoch, p.Name = r.epoch, r.Member.Name()+"/"
-		p.note.PinIndex, p.note.Labels = pin.Index, addLabels(p.note.Labels, r.State, pin)
+		p.Name = r.Member.Name() + "/"
+		p.Epoch = r.epoch
+		p.note.PinIndex = pin.Index
+		p.note.Labels = addLabels(p.note.Labels, r.State, pin)
 		for _, b := range r.State.NamesOf(ref.id) {
 			p.Name += b.Name
 			break
@@ -197,7 +199,8 @@ func (cs *Inventory) HeldFor(group record.GroupID) (copies int, bytes int64) {
 	for id, list := range cs.purposes {
 		x, here := cs.have[id]
 		if here && !x.Adopted && slices.ContainsFunc(list, func(p Purpose) bool { return p.Group == group }) {
-			copies, bytes = copies+1, bytes+x.Bytes
+			copies++
+			bytes += x.Bytes
 		}
 	}
 	return copies, bytes

@@ -80,7 +80,8 @@ func (r *Replicator) recordProof(id content.ID, by []pinset.Peer) {
 	defer r.mu.Unlock()
 	x := proofState{retryAt: now.Add(proofRetry)}
 	if by != nil {
-		x.at, x.by = now, by
+		x.at = now
+		x.by = by
 		r.Wake()
 	}
 	r.proofs[id] = x

@@ -43,7 +43,9 @@ func (r *Replicator) reportChangesToLeader(ctx context.Context, d storeDiff, now
 		room -= len(list)
 		return list
 	}
-	p.Gone, p.Held, p.Spare = pick(d.gone), pick(d.stored), pick(d.spare)
+	p.Gone = pick(d.gone)
+	p.Held = pick(d.stored)
+	p.Spare = pick(d.spare)
 	r.mu.Lock()
 	p.Accused, r.accused = r.accused, nil
 	r.mu.Unlock()
@@ -74,7 +76,8 @@ func (r *Replicator) sendHeartbeats(ctx context.Context) error {
 			_, member = s.Member(r.Self)
 		})
 		every := heartbeatInterval(grace)
-		leader, term := r.Raft.Leader(), r.Raft.Term()
+		leader := r.Raft.Leader()
+		term := r.Raft.Term()
 		if member && leader != "" && (term != reportedTerm || r.timeSinceReport() >= every) && !r.Copies.IsUnmounted() && r.sendReport(ctx, leader, wire.Report{}) {
 			reportedTerm = term
 		}

@@ -110,13 +110,15 @@ func (r *Replicator) keepReviewing(ctx context.Context) error {
 
 // scheduleReviews begins a review for each name whose situation has changed.
 func (r *Replicator) scheduleReviews(plan *pinset.Plan, now time.Time) {
-	state, rs := plan.State(), &r.reviews
+	state := plan.State()
+	rs := &r.reviews
 	if state.Index() == rs.index {
 		return
 	}
 	members := state.Members()
 	areMembersSame := slices.EqualFunc(members, rs.members, storesAlike)
-	rs.index, rs.members = state.Index(), members
+	rs.index = state.Index()
+	rs.members = members
 	labeled := sync.OnceValue(func() map[string]bool { return r.Copies.listLabeledNames(r.Group) })
 	next := map[string]review{}
 	for lookup, current := range state.ReplacedNames() {

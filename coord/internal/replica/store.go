@@ -105,7 +105,10 @@ func (cs *Inventory) Load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	cs.have, cs.partial, cs.purposes, cs.loaded = have, partial, purposes, true
+	cs.have = have
+	cs.partial = partial
+	cs.purposes = purposes
+	cs.loaded = true
 	return nil
 }
 
@@ -122,7 +125,8 @@ func (cs *Inventory) leastRecentlyVerified(retryAt map[content.ID]time.Time, now
 	defer cs.mu.Unlock()
 	for i, x := range cs.have {
 		if (id.IsZero() || x.Verified.Before(at)) && now.After(retryAt[i]) {
-			id, at = i, x.Verified
+			id = i
+			at = x.Verified
 		}
 	}
 	return id, at
@@ -361,7 +365,9 @@ func (cs *Inventory) HoldingOf(id content.ID) (x report.Holding) {
 		}
 	}
 	if m := cs.fetches[id]; m != nil {
-		x.Fetching, x.Done, x.Rate = true, m.Done, m.Rate
+		x.Fetching = true
+		x.Done = m.Done
+		x.Rate = m.Rate
 	}
 	return x
 }

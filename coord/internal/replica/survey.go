@@ -83,7 +83,8 @@ func (s *survey) listEarlierAt(member pinset.Peer) (list []report.Version) {
 	seen := map[content.ID]bool{}
 	for _, v := range s.answers[member].Versions {
 		if !s.isCurrent(v) && !seen[v.ID] && s.isEarlier(v) {
-			list, seen[v.ID] = append(list, v), true
+			list = append(list, v)
+			seen[v.ID] = true
 		}
 	}
 	return list

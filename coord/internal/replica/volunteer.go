@@ -41,7 +41,8 @@ func (r *Replicator) addVolunteered(d *storeDiff, plan *pinset.Plan) {
 		if !r.Volunteers(plan, id) {
 			continue
 		}
-		r.volunteered[id], d.planned[id] = true, true
+		r.volunteered[id] = true
+		d.planned[id] = true
 		if !isBusy && !r.Copies.Has(id) {
 			d.missing = append(d.missing, id)
 		}

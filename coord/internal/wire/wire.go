@@ -330,7 +330,8 @@ func (w *LineWriter) flushAll() {
 // flush writes the pending lines. The caller holds w.mu, which is released during the write.
 func (w *LineWriter) flush() {
 	out := w.pending
-	w.pending, w.spare = w.spare[:0], nil
+	w.pending = w.spare[:0]
+	w.spare = nil
 	w.drained.Broadcast()
 	w.mu.Unlock()
 	err := w.stream.SetWriteDeadline(time.Now().Add(lineWait))

@@ -225,7 +225,8 @@ func writePIDTo(path, pid string, flags int) error {
 	if err != nil {
 		return err
 	}
-	line, from := fmt.Appendf(nil, " %-*s\n", pidWidth, pid), 0
+	line := fmt.Appendf(nil, " %-*s\n", pidWidth, pid)
+	from := 0
 	if runtime.GOOS == "windows" {
 		from = 1
 	}

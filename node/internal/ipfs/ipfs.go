@@ -216,7 +216,8 @@ func (p *Client) keepRejoiningDHT(ctx context.Context) {
 		if p.dht.RoutingTable().Size() < tableEnough {
 			p.joinDHT(ctx)
 		} else {
-			attempt.Pause, attempt.Next = backoffMax, backoffMax
+			attempt.Pause = backoffMax
+			attempt.Next = backoffMax
 		}
 		tried()
 	}

@@ -34,7 +34,9 @@ func (r *DHT) reannounceAfterChurn(ctx context.Context) error {
 			if known == nil {
 				r.Entered()
 			}
-			known, owed, wait = members, true, min(2*wait, againMost)
+			known = members
+			owed = true
+			wait = min(2*wait, againMost)
 		} else {
 			wait = max(wait/2, againFirst)
 		}
@@ -43,7 +45,9 @@ func (r *DHT) reannounceAfterChurn(ctx context.Context) error {
 		}
 		keys, err := r.sweep.keys.Size(ctx)
 		if err == nil && time.Since(last) >= time.Duration(keys)*againPerKey {
-			owed, last, err = false, time.Now(), r.sweep.announceAll(ctx)
+			owed = false
+			last = time.Now()
+			err = r.sweep.announceAll(ctx)
 		}
 		if err != nil && ctx.Err() == nil {
 			r.Log.Warn("repeating announcements failed", "err", err)

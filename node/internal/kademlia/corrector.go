@@ -98,7 +98,8 @@ func (c *sweepCorrector) knownMembers() []member {
 		}
 	}
 	slices.SortFunc(members, func(a, b member) int { return bytes.Compare(a.position, b.position) })
-	c.members, c.looked = members, time.Now()
+	c.members = members
+	c.looked = time.Now()
 	return members
 }
 

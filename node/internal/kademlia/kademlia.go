@@ -193,7 +193,8 @@ func (r *DHT) newDualDHT() (*dual.DHT, error) {
 // watchRoutingTable closes r.joined and calls Config.Entered as peers enter the routing table of d.
 func (r *DHT) watchRoutingTable(d *dht.IpfsDHT) {
 	table := d.RoutingTable()
-	added, removed := table.PeerAdded, table.PeerRemoved
+	added := table.PeerAdded
+	removed := table.PeerRemoved
 	var size tableGrowth // needs no lock, because the table calls PeerAdded and PeerRemoved under its own lock
 
 	table.PeerAdded = func(p peer.ID) {

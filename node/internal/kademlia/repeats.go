@@ -81,7 +81,8 @@ type outgoingRecord struct {
 func (r *DHT) sendUnlessRepeated(ctx context.Context, d *dht.IpfsDHT, o outgoingRecord) error {
 	conns, small := r.listServerConns(d)
 	servers := sha256.Sum256(fmt.Appendf(nil, "%s", conns))
-	place, record := sha256.Sum256(fmt.Appendf(nil, "%t %s", d == r.Dual.LAN, o.key)), sha256.Sum256(fmt.Appendf(servers[:], "%s", o.content))
+	place := sha256.Sum256(fmt.Appendf(nil, "%t %s", d == r.Dual.LAN, o.key))
+	record := sha256.Sum256(fmt.Appendf(servers[:], "%s", o.content))
 	if r.sent.checkRecent(place, record, repeatAfter) {
 		return nil
 	}
@@ -157,7 +158,8 @@ type thriftyValidator struct {
 }
 
 func (v *thriftyValidator) Validate(key string, value []byte) error {
-	place, record := sha256.Sum256([]byte(key)), sha256.Sum256(value)
+	place := sha256.Sum256([]byte(key))
+	record := sha256.Sum256(value)
 	if v.valid.checkRecent(place, record, validFor) {
 		return nil
 	}

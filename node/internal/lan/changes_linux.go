@@ -51,7 +51,8 @@ func (c *Changes) openNetlink() (ok bool) {
 		unix.Close(fd)
 		return false
 	}
-	c.fd, c.open = fd, true
+	c.fd = fd
+	c.open = true
 	return true
 }
 
@@ -66,5 +67,6 @@ func (c *Changes) close() {
 	if c.open {
 		unix.Close(c.fd)
 	}
-	c.open, c.dead = false, true
+	c.open = false
+	c.dead = true
 }

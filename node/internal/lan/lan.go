@@ -116,7 +116,8 @@ func Open(m netaddr.Machine, port int, usable func(netip.Addr) bool) (*Beacon, e
 		return nil, errors.Join(err4, err6)
 	}
 	b.families = slices.DeleteFunc([]*family{v4, v6}, func(f *family) bool { return f == nil })
-	b.missing4, b.missing6 = err4, err6
+	b.missing4 = err4
+	b.missing6 = err6
 
 	b.rescanAndJoinGroups()
 	select {
@@ -320,9 +321,11 @@ func (b *Beacon) rescanAndJoinGroups() {
 		old, known := before[l.key()]
 		delete(before, l.key())
 
-		l.join4, l.join6 = cmp.Or(b.missing4, errNotTried), cmp.Or(b.missing6, errNotTried)
+		l.join4 = cmp.Or(b.missing4, errNotTried)
+		l.join6 = cmp.Or(b.missing6, errNotTried)
 		if known {
-			l.join4, l.join6 = old.join4, old.join6
+			l.join4 = old.join4
+			l.join6 = old.join6
 		}
 		for _, f := range b.families {
 			b.updateMulticastMembership(l, f, rejoin)

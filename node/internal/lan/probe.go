@@ -110,7 +110,8 @@ func (b *Beacon) LinkTo(a netip.Addr) (best Link) {
 		}
 		for _, p := range l.Prefixes {
 			if p.Contains(a) && p.Bits() > longest {
-				best, longest = l, p.Bits()
+				best = l
+				longest = p.Bits()
 			}
 		}
 	}

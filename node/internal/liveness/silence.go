@@ -131,7 +131,8 @@ func (n *Checker) DialAndExplain(ctx context.Context, p peer.ID, addrs []ma.Mult
 	if n.mock { // the addresses of a simulated network must not be dialled on the real one
 		addrs = nil
 	}
-	s, begun := startReachabilityProbe(ctx, slices.DeleteFunc(slices.Clone(addrs), n.proxy.CoversAddr)), time.Now()
+	s := startReachabilityProbe(ctx, slices.DeleteFunc(slices.Clone(addrs), n.proxy.CoversAddr))
+	begun := time.Now()
 	err := dial()
 	silent := s.stopProbes()
 	switch {

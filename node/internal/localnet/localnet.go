@@ -119,7 +119,10 @@ type linkHistory struct {
 
 func (f *Finder) recordLook(interfaces []netaddr.Interface, sys system, now time.Time) {
 	earlier := f.links
-	f.networks, f.tunnels, f.links, f.foundAt = nil, listTunnels(interfaces), map[linkKey]linkHistory{}, now
+	f.tunnels = listTunnels(interfaces)
+	f.networks = nil
+	f.links = map[linkKey]linkHistory{}
+	f.foundAt = now
 	for _, i := range interfaces {
 		n, ok := sys.describeNetwork(i)
 		if !ok {
@@ -164,7 +167,8 @@ func (f *Finder) findRouters(interfaces []netaddr.Interface) []router {
 	if !isNew && time.Since(f.askedAt) < askEvery {
 		return routers
 	}
-	f.asked, f.askedAt = unknown, time.Now()
+	f.asked = unknown
+	f.askedAt = time.Now()
 	for _, addr := range unknown {
 		requestHardwareAddr(addr)
 	}

@@ -108,7 +108,8 @@ func parseCards(all dict) (cards []Card) {
 				c.Addrs = append(c.Addrs, a)
 			}
 		}
-		c.ID, c.Addrs = id, selectAddrs(c.Addrs)
+		c.ID = id
+		c.Addrs = selectAddrs(c.Addrs)
 		c.CanGuess = field[int64](d, "g") == 1
 		cards = append(cards, c)
 	}
@@ -122,7 +123,8 @@ func selectAddrs(addrs []ma.Multiaddr) (selected []ma.Multiaddr) {
 		ip, ok := netaddr.IPOf(a)
 		fits := len(a.Bytes()) <= room && len(selected) < addrsMax
 		if ok && netaddr.IsPublic(ip) && fits && !ma.Contains(selected, a) {
-			selected, room = append(selected, a), room-len(a.Bytes())
+			selected = append(selected, a)
+			room -= len(a.Bytes())
 		}
 	}
 	return selected

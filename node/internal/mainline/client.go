@@ -109,7 +109,8 @@ func (c *Client) Run(ctx context.Context) {
 	var saved time.Time
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: retryMin, Max: retryMax}, c.cfg.Moved, c.lost.Next) {
 		if len(c.lookUp(ctx, randomBytes(idLen)).holders) > 0 {
-			attempt.Pause, attempt.Next = refreshEvery, retryMin
+			attempt.Pause = refreshEvery
+			attempt.Next = retryMin
 			if time.Since(saved) >= saveEvery {
 				saved = time.Now()
 				c.saveNodes()
@@ -163,7 +164,8 @@ func (c *Client) Test(ctx context.Context) {
 }
 
 func (c *Client) ask(ctx context.Context, to netip.AddrPort, method string, args dict) (_ answer, ok bool) {
-	t, result := transaction{randomBytes(transactionLen), to}, make(chan answer, 1)
+	t := transaction{randomBytes(transactionLen), to}
+	result := make(chan answer, 1)
 	c.mu.Lock()
 	c.pending[t] = result
 	c.mu.Unlock()
@@ -185,7 +187,8 @@ func (c *Client) askAll(ctx context.Context, earlier []answer, method string, ar
 		var asking sync.WaitGroup
 		defer asking.Wait()
 		defer cancel()
-		answers, ended := make([]answer, len(earlier)), make(chan int, len(earlier))
+		answers := make([]answer, len(earlier))
+		ended := make(chan int, len(earlier))
 		for i, e := range earlier {
 			asking.Go(func() {
 				answers[i], _ = c.ask(ctx, e.from.addr, method, args(e)) // silence has no author

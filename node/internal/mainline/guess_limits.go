@@ -47,7 +47,8 @@ func (m *meetingGuesses) countFailures() *rate.Limiter {
 // allowsWaitingFor counts a wait for the proof of a host, whose card may be old.
 func (m *meetingGuesses) allowsWaitingFor(host Card) bool {
 	if !m.host.isSame(host) {
-		m.host, m.waits = host, 0
+		m.host = host
+		m.waits = 0
 	}
 	m.waits++
 	return m.waits <= waitsMax
@@ -69,7 +70,8 @@ type endedGuess struct {
 
 // begin waits for the end of the running guess, and reports whether another one may begin. If so, the caller calls end.
 func (p *peerGuesses) begin(ctx context.Context, failures *rate.Limiter) bool {
-	look, timeout := time.Tick(pollSoon/10), time.After(queueMax)
+	look := time.Tick(pollSoon / 10)
+	timeout := time.After(queueMax)
 	for {
 		if hasBegun, isBusy := p.beginIfAllowed(failures); !isBusy {
 			return hasBegun
@@ -115,5 +117,6 @@ func countFreeFlows(ended []endedGuess) int {
 func (p *peerGuesses) end(flows int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.isRunning, p.ended = false, append(p.ended, endedGuess{time.Now(), flows})
+	p.isRunning = false
+	p.ended = append(p.ended, endedGuess{time.Now(), flows})
 }

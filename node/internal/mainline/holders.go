@@ -38,7 +38,8 @@ func (a *attendee) read(items ...item) {
 			continue
 		}
 		if cards, ok := a.board.open(i); ok {
-			a.item, a.cards = i, cards
+			a.item = i
+			a.cards = cards
 		}
 	}
 }
@@ -62,7 +63,8 @@ func (a *attendee) keepCardOnBoard(ctx context.Context) {
 }
 
 func (a *attendee) replaceItem(cards []Card) {
-	a.item, a.cards = a.board.seal(cards, max(a.item.seq+1, time.Now().UnixMicro())), cards
+	a.item = a.board.seal(cards, max(a.item.seq+1, time.Now().UnixMicro()))
+	a.cards = cards
 }
 
 // write sends the item to all holders, and waits until half of them have confirmed it.

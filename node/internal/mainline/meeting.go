@@ -81,17 +81,20 @@ func (c *Client) Meet(ctx context.Context, m Meeting) {
 	defer a.dials.Wait()
 	defer a.withdraw()
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: retryMin, Max: retryMax}, c.cfg.Moved) {
-		moved, began := c.cfg.Moved(), time.Now()
+		moved := c.cfg.Moved()
+		began := time.Now()
 		a.place = c.lookUp(ctx, a.board.target())
 		if len(a.place.holders) == 0 {
 			continue
 		}
 		a.read(a.place.items...)
 		a.renewCard()
-		a.renewAt, a.renewPause = time.Time{}, pollSoon
+		a.renewAt = time.Time{}
+		a.renewPause = pollSoon
 		a.watchBoard(ctx, moved)
 		if time.Since(began) >= retryMax {
-			attempt.Pause, attempt.Next = 0, retryMin
+			attempt.Pause = 0
+			attempt.Next = retryMin
 		}
 	}
 }
@@ -120,7 +123,8 @@ func (a *attendee) followAddrs() {
 		return
 	}
 	a.renewCard()
-	a.renewAt, a.renewPause = time.Now().Add(a.renewPause), 4*a.renewPause
+	a.renewAt = time.Now().Add(a.renewPause)
+	a.renewPause = 4 * a.renewPause
 }
 
 // watchBoard asks one holder after the other, and acts on the cards, until a new lookup is due.
@@ -204,7 +208,8 @@ func (a *attendee) stopWelcomes(isOutdated func(guest Card) bool) {
 
 func (a *attendee) welcomeGuest(ctx context.Context, guest Card) {
 	a.stopWelcomes(func(earlier Card) bool { return earlier.ID == guest.ID })
-	failure, end := a.expectFailure(guest), time.Now().Add(a.chooseHostTurn(guest)+silenceAfter)
+	failure := a.expectFailure(guest)
+	end := time.Now().Add(a.chooseHostTurn(guest) + silenceAfter)
 	guess := a.prepareGuess(guest)
 	ctx, stop := context.WithCancel(ctx)
 	attempt := func() {
@@ -237,18 +242,22 @@ func (a *attendee) visitHost(ctx context.Context) {
 	host := a.cards[0]
 	if isNew := host.nonce != a.own.echo; isNew || time.Now().After(a.retryAt) {
 		turn := a.chooseHostTurn(host)
-		a.retries, a.retryPause = a.retries+1, 4*a.retryPause
+		a.retries++
+		a.retryPause = 4 * a.retryPause
 		if isNew {
-			a.retries, a.retryPause = 0, turn+routerForgetsAfter
+			a.retries = 0
+			a.retryPause = turn + routerForgetsAfter
 		}
 		a.retryAt = time.Now().Add(a.retryPause)
-		a.own.nonce, a.own.echo = randomBytes(nonceLen), host.nonce
+		a.own.nonce = randomBytes(nonceLen)
+		a.own.echo = host.nonce
 		a.stopApproach()
 		ctx, stop := context.WithCancel(ctx)
 		a.stopApproach = stop
 		ttl := chooseKnockTTL(a.client.countRouters(a.place.outside.Addr()), a.retries)
 		a.knock(host, ttl)
-		failure, end := a.expectFailure(host), time.Now().Add(turn+silenceAfter)
+		failure := a.expectFailure(host)
+		end := time.Now().Add(turn + silenceAfter)
 		guess := a.prepareGuess(host)
 		a.startDial(func() {
 			a.approach(ctx, host, turn, ttl)
@@ -270,7 +279,8 @@ func (a *attendee) chooseHostTurn(other Card) time.Duration {
 
 // approach keeps the own NAT open while it is the host's turn to dial.
 func (a *attendee) approach(ctx context.Context, host Card, turn time.Duration, ttl int) {
-	knock, look := time.Tick(2*pollSoon), time.Tick(pollSoon/20)
+	knock := time.Tick(2 * pollSoon)
+	look := time.Tick(pollSoon / 20)
 	for end := time.Now().Add(turn); time.Now().Before(end) && !a.IsConnected(host.ID); {
 		select {
 		case <-knock:

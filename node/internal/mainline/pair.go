@@ -40,7 +40,8 @@ func PairSecret(own crypto.PrivKey, other peer.ID, day string) ([]byte, error) {
 //
 // Source: RFC 7748, section 4.1.
 func toMontgomery(edwards []byte) []byte {
-	b, one := slices.Clone(edwards), big.NewInt(1)
+	b := slices.Clone(edwards)
+	one := big.NewInt(1)
 	slices.Reverse(b)
 	b[0] &= 0x7f // the sign of x
 	y := new(big.Int).SetBytes(b)

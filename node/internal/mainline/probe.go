@@ -153,7 +153,8 @@ func (g *guess) awaitTry(spare net.PacketConn) (hasArrived bool) {
 }
 
 func (g *guess) sendOpens(ctx context.Context, spares []net.PacketConn) {
-	open, secondRound := g.encodeProbe(probeOpen), time.After(secondRoundAfter)
+	open := g.encodeProbe(probeOpen)
+	secondRound := time.After(secondRoundAfter)
 	sendInBatches(ctx, spares, sparesBatch, func(spare net.PacketConn) {
 		g.client.cfg.Guessing.Spares.knockFrom(spare, open, g.there, g.knockTTL)
 	})
@@ -187,7 +188,8 @@ func (g *guess) tryPorts(ctx context.Context) {
 
 // findPort returns the address of the socket that the strict peer has chosen.
 func (g *guess) findPort(ctx context.Context) (_ netip.AddrPort, ok bool) {
-	opened, chosen := make(chan netip.AddrPort, answersMax), make(chan netip.AddrPort, 1)
+	opened := make(chan netip.AddrPort, answersMax)
+	chosen := make(chan netip.AddrPort, 1)
 	receive := func(p probe) {
 		switch {
 		case g.isGenuine(p, probeOpen):

@@ -45,7 +45,8 @@ func (g *guess) deriveProofKey(of Card) string {
 
 // proveAddr reports whether enough witnesses have recorded this peer. The others may still do so after it has returned.
 func (g *guess) proveAddr(ctx context.Context) bool {
-	key, end := g.deriveProofKey(g.own), time.Now().Add(announceMax)
+	key := g.deriveProofKey(g.own)
+	end := time.Now().Add(announceMax)
 	return g.awaitWitnesses(ctx, end, func(witness netip.AddrPort) bool {
 		a, ok := g.client.ask(ctx, witness, "get_peers", dict{"info_hash": key})
 		if ok && a.token != "" {

@@ -47,7 +47,8 @@ type source struct {
 }
 
 func (l *datagramLimits) init() {
-	l.sources, l.answers = map[netip.Addr]*source{}, map[netip.Addr]*source{}
+	l.sources = map[netip.Addr]*source{}
+	l.answers = map[netip.Addr]*source{}
 	l.known = rate.NewLimiter(knownRate, knownBurst)
 	l.strangers = rate.NewLimiter(strangersRate, strangersBurst)
 	l.newcomers = rate.NewLimiter(newcomersRate, newcomersBurst)

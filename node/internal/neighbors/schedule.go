@@ -39,7 +39,10 @@ func newSchedule(stays bool, now time.Time) *schedule {
 }
 
 // startHellos schedules a new series of hellos, which begins immediately; see helloAt.
-func (a *schedule) startHellos(now time.Time) { a.hellos, a.due = 0, now }
+func (a *schedule) startHellos(now time.Time) {
+	a.hellos = 0
+	a.due = now
+}
 
 // announceSoon plans an announcement after a change of the keys that this peer provides. If an announcement is
 // already due earlier, its time does not change, so that continuous changes can't delay it forever.
@@ -59,7 +62,8 @@ func (a *schedule) takeDuePresence(now time.Time) presenceType {
 		what = presenceHello
 		a.hellos++
 	}
-	a.sent, a.due = now, time.Time{}
+	a.sent = now
+	a.due = time.Time{}
 	switch {
 	case a.hellos < len(helloAt):
 		a.due = now.Add(helloAt[a.hellos] - helloAt[a.hellos-1])

@@ -107,7 +107,8 @@ func (l *Network) Watch(ctx context.Context) iter.Seq[[]Neighbor] {
 	return func(yield func([]Neighbor) bool) {
 		for l != nil {
 			l.mu.Lock()
-			all, change := l.table.snapshotAll(), l.change.Next()
+			all := l.table.snapshotAll()
+			change := l.change.Next()
 			l.mu.Unlock()
 			if !yield(all) || chans.Await(ctx, change) != nil {
 				return
@@ -227,7 +228,9 @@ func (t *table) applyMessage(h message, now time.Time) effect {
 
 func (k *neighbor) applyMessage(h message, now time.Time) (changed bool) {
 	changed = k.Alias != h.Alias || k.Rev != h.Rev
-	k.Alias, k.Rev, k.Seen = h.Alias, h.Rev, now
+	k.Alias = h.Alias
+	k.Rev = h.Rev
+	k.Seen = now
 	if !h.Time.IsZero() {
 		k.Clock = h.Time.Sub(now).Round(time.Second)
 	}
@@ -327,7 +330,8 @@ func (t *table) isReplay(h message) bool {
 // hundreds of identities only replaces its own. The source loses the neighbor that has not provided a requested
 // key for the longest time, and among equals the newest.
 func (t *table) evictNeighborIfFull(ip netip.Addr, now time.Time) {
-	source, sourceMax := sourceAddrPrefix(ip), neighborsPerHost
+	source := sourceAddrPrefix(ip)
+	sourceMax := neighborsPerHost
 	if ip.Is6() {
 		sourceMax = neighborsPerNetwork
 	}

@@ -225,7 +225,8 @@ const (
 
 // DialClass returns the place of an address in the dial order, among addresses on the same network.
 func DialClass(a ma.Multiaddr) int {
-	tcp, v6 := false, false
+	tcp := false
+	v6 := false
 	for _, p := range a.Protocols() {
 		switch p.Code {
 		case ma.P_QUIC_V1:

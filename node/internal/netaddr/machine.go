@@ -30,7 +30,8 @@ func OnOwnNetwork(a netip.Addr) bool {
 		if err != nil {
 			return true
 		}
-		known.all, known.until = all, time.Now().Add(ownFor)
+		known.all = all
+		known.until = time.Now().Add(ownFor)
 	}
 	a = a.Unmap().WithZone("")
 	return slices.ContainsFunc(known.all, func(p netip.Prefix) bool { return p.Contains(a) })

@@ -109,7 +109,8 @@ func ReturnNewFile(path, name string) {
 	if os.Geteuid() != 0 || slices.Contains(keptByRoot, name) {
 		return
 	}
-	dir, inside := filepath.Dir(path), filepath.Base(path)
+	dir := filepath.Dir(path)
+	inside := filepath.Base(path)
 	for depth := 0; !isBorrowed(dir); depth++ {
 		if depth == depthMax {
 			return

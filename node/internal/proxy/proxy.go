@@ -32,10 +32,12 @@ type Proxy struct {
 // FromEnv returns the proxy that the environment names, or nil. preferred, if not empty, replaces the URL in the
 // variables. If the URL is invalid, every connection through the proxy fails with the reason.
 func FromEnv(env func(string) string, preferred string) *Proxy {
-	name, text := "the setting proxy", preferred
+	name := "the setting proxy"
+	text := preferred
 	for _, variable := range Variables {
 		if text == "" {
-			name, text = variable, strings.TrimSpace(env(variable))
+			name = variable
+			text = strings.TrimSpace(env(variable))
 		}
 	}
 	exceptions := strings.FieldsFunc(strings.ToLower(cmp.Or(env("no_proxy"), env("NO_PROXY"))), func(r rune) bool { return r == ',' || r == ' ' || r == '\t' })

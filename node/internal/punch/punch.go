@@ -249,7 +249,8 @@ func (x *Puncher) claimPunch(ctx context.Context, p peer.ID, own bool) (punchCtx
 			return punchCtx, func() {
 				x.updateAttemptAndNotify(p, func(d *attempt) {
 					d.cancel()
-					d.cancel, d.last = nil, time.Now()
+					d.cancel = nil
+					d.last = time.Now()
 				})
 			}, nil
 		case !ok || changed == nil:
@@ -309,7 +310,8 @@ func (x *Puncher) openNATForPage(ctx context.Context, page []netip.AddrPort) {
 // if necessary. It returns ErrRelayOnly if they fail, or the error of ctx.
 func (x *Puncher) AwaitDirect(ctx context.Context, p peer.ID) error {
 	late := time.After(punchWait)
-	before, refused := -1, false
+	before := -1
+	refused := false
 	for {
 		var (
 			busy    bool

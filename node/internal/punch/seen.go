@@ -61,7 +61,10 @@ const (
 )
 
 func (s *observedAddrs) init(h host.Host, t *transports.Set, handlers *serving.Handlers, log *slog.Logger) {
-	s.host, s.transports, s.handlers, s.log = h, t, handlers, log
+	s.host = h
+	s.transports = t
+	s.handlers = handlers
+	s.log = log
 	s.reported = map[network.Conn]ma.Multiaddr{}
 	s.answers = map[int]relayAnswer{}
 	s.questions = map[int]chan struct{}{}
@@ -261,7 +264,8 @@ func (s *observedAddrs) connectedRelays(transport int) []peer.AddrInfo {
 	var relays []peer.AddrInfo
 	store := s.host.Peerstore()
 	for _, c := range s.host.Network().Conns() {
-		p, at := c.RemotePeer(), c.RemoteMultiaddr()
+		p := c.RemotePeer()
+		at := c.RemoteMultiaddr()
 		ip, _ := netaddr.IPOf(at)
 		if !netaddr.Supports(s.host, p, relayProtocol) || !ip.Is4() || !netaddr.Punchable(at) {
 			continue

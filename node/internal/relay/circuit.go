@@ -199,7 +199,8 @@ func (c *circuit) resetStreams() {
 // copyData copies data from one end to the other, until the sender closes its stream or the limit of the circuit
 // is reached. The receiver then sees a closed stream.
 func (c *circuit) copyData(ctx context.Context, to, from circuitEnd) {
-	buf, flow := make([]byte, c.terms.buffer), to.network.String()
+	buf := make([]byte, c.terms.buffer)
+	flow := to.network.String()
 	for left := c.terms.bytes; left > 0; {
 		piece := int(min(int64(len(buf)), left))
 		if c.relay.pacer.Limits() {

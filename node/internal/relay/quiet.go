@@ -40,7 +40,8 @@ func (r *Relay) makeRoomForCircuit(p peer.ID) bool {
 	since := time.Now().Add(-quietMin)
 	for c := range r.running {
 		if used := *c.used.Load(); c.from.id == p && used.Before(since) {
-			quietest, since = c, used
+			quietest = c
+			since = used
 		}
 	}
 	if quietest == nil || r.circuits[p] >= circuitsMax+circuitsEnding {

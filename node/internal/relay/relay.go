@@ -210,6 +210,7 @@ func RaiseLimits(l *rcmgr.PartialLimitConfig) {
 	l.ServicePeer = map[string]rcmgr.ResourceLimits{ServiceName: each}
 	l.ProtocolPeer = map[protocol.ID]rcmgr.ResourceLimits{}
 	for _, id := range []protocol.ID{proto.ProtoIDv2Hop, proto.ProtoIDv2Stop} {
-		l.Protocol[id], l.ProtocolPeer[id] = all, each
+		l.Protocol[id] = all
+		l.ProtocolPeer[id] = each
 	}
 }

@@ -88,7 +88,8 @@ type seat struct {
 // If there are too many connections, the connection manager conns first closes those to peers that are not
 // being served.
 func NewSeats(conns connmgr.ConnManager, proto protocol.ID, c HandlerConfig) *Seats {
-	c.PerPeer, c.Total = cmp.Or(c.PerPeer, SeatsPerPeer), cmp.Or(c.Total, seatsInAll)
+	c.PerPeer = cmp.Or(c.PerPeer, SeatsPerPeer)
+	c.Total = cmp.Or(c.Total, seatsInAll)
 	return &Seats{config: c, proto: proto, conns: conns, taken: map[peer.ID][]*seat{}}
 }
 

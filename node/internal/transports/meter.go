@@ -36,7 +36,8 @@ func (m *sendMeter) recordSent(n int, now time.Time) {
 		return
 	}
 	m.rate.Store(int64(float64(m.bytes) / took.Seconds()))
-	m.begun, m.bytes = now, 0
+	m.begun = now
+	m.bytes = 0
 }
 
 // messageMax returns the maximum size of one message, and queueMax the maximum amount of queued data, both in

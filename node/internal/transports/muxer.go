@@ -58,7 +58,8 @@ func NewMuxer() *muxer {
 	server := *yamux.DefaultTransport.Config()
 	server.InitialStreamWindowSize = 512 << 10
 	server.MaxMessageSize = 1 << 20
-	server.MeasureRTTInterval, server.KeepAliveInterval = acceptedPingEvery, silenceMax
+	server.MeasureRTTInterval = acceptedPingEvery
+	server.KeepAliveInterval = silenceMax
 	client := server
 	client.MeasureRTTInterval = pingEvery
 	return &muxer{server: (*yamux.Transport)(&server), client: (*yamux.Transport)(&client)}

@@ -52,7 +52,8 @@ func (c *recordConn) Read(p []byte) (int, error) {
 	c.ahead = c.ahead[n:]
 	if len(c.ahead) == 0 {
 		recordBuffers.Put(c.buf)
-		c.buf, c.ahead = nil, nil
+		c.buf = nil
+		c.ahead = nil
 	}
 	return n, nil
 }

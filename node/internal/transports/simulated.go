@@ -27,7 +27,9 @@ type simulatedTCP struct {
 func (s *Set) SimulatedConstructor(m netaddr.Machine) any {
 	s.simulated = &simulatedTCP{machine: m}
 	return func(u transport.Upgrader, rm network.ResourceManager) *simulatedTCP {
-		s.upgrader, s.simulated.upgrader, s.simulated.resources = u, u, rm
+		s.upgrader = u
+		s.simulated.upgrader = u
+		s.simulated.resources = rm
 		return s.simulated
 	}
 }

@@ -83,9 +83,11 @@ func (s *Set) Upgrader() transport.Upgrader { return s.upgrader }
 // QUICConstructor returns the argument of libp2p.Transport that creates the QUIC transport of s.
 func QUICConstructor(s *Set) any {
 	return func(key crypto.PrivKey, m *quicreuse.ConnManager, psk pnet.PSK, g connmgr.ConnectionGater, rm network.ResourceManager) (*quicTransport, error) {
-		paths, udp := s.newPaths(key, g, rm), sharedUDP{m, s}
+		paths := s.newPaths(key, g, rm)
+		udp := sharedUDP{m, s}
 		if key.Equals(s.key) { // this is the main host; AutoNAT's second host has another key
-			s.paths, s.udp = paths, udp
+			s.paths = paths
+			s.udp = udp
 			s.newQUIC = func(key crypto.PrivKey) (transport.Transport, error) { return newQUICTransport(key, m, nil, nil, rm) }
 		}
 		t, err := newQUICTransport(key, m, psk, g, rm)

@@ -49,7 +49,8 @@ func (l *listener) answerICECheck(m *stun.Message, from netip.AddrPort, name str
 	server, client, _ := strings.Cut(name, ":")
 	password, ok := strings.CutPrefix(server, version2)
 	if !ok {
-		password, ok = client, strings.HasPrefix(server, version1)
+		password = client
+		ok = strings.HasPrefix(server, version1)
 	}
 	integrity := stun.NewShortTermIntegrity(server)
 	if !ok || client == "" || integrity.Check(m) != nil {

@@ -78,7 +78,8 @@ func isEncrypted(p []byte) bool {
 		if len(p) < header || (p[0] != alert && p[0] != data) {
 			return false
 		}
-		epoch, size := binary.BigEndian.Uint16(p[3:]), header+int(binary.BigEndian.Uint16(p[11:]))
+		epoch := binary.BigEndian.Uint16(p[3:])
+		size := header + int(binary.BigEndian.Uint16(p[11:]))
 		if epoch != 1 || size > len(p) {
 			return false
 		}

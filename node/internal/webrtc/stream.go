@@ -213,14 +213,16 @@ func (s *stream) applyControlFlag(flag pb.Message_Flag, code network.StreamError
 // stopReading makes Read return err, unless it already returns an error. The caller holds s.mu.
 func (s *stream) stopReading(err error) {
 	if s.readErr == nil {
-		s.readErr, s.unread = err, nil
+		s.readErr = err
+		s.unread = nil
 	}
 }
 
 // stopWriting makes Write return err. The page expects nothing more. The caller holds s.mu.
 func (s *stream) stopWriting(err error) {
 	if !s.acked {
-		s.writeErr, s.acked = err, true
+		s.writeErr = err
+		s.acked = true
 	}
 }
 
@@ -270,7 +272,9 @@ func (s *stream) Read(p []byte) (int, error) {
 			s.mu.Unlock()
 			return n, nil
 		}
-		err, by, changed := s.readErr, s.readBy, s.change.Next()
+		changed := s.change.Next()
+		err := s.readErr
+		by := s.readBy
 		s.mu.Unlock()
 		if err == nil {
 			err = awaitEitherChange(by, changed, nil)
@@ -309,7 +313,9 @@ func (s *stream) awaitSendBufferSpace() error {
 		drained := s.conn.drained.Next()
 		s.conn.mu.Unlock()
 		s.mu.Lock()
-		err, by, changed := s.writeErr, s.writeBy, s.change.Next()
+		changed := s.change.Next()
+		err := s.writeErr
+		by := s.writeBy
 		s.mu.Unlock()
 		if err != nil {
 			return err

@@ -37,14 +37,16 @@ func (of *Office) Pick(ctx context.Context, id string, tree *Tree, only []names.
 
 // pickItems replaces t.items by the files and directories that the user has picked from them.
 func (t *offerDownload) pickItems(ctx context.Context, only []names.Path) error {
-	tree, attrs := t.newTree(t.offer.From, t.items), map[content.ID]*download.PickedAttrs{}
+	tree := t.newTree(t.offer.From, t.items)
+	attrs := map[content.ID]*download.PickedAttrs{}
 	all, err := tree.countFiles(ctx)
 	if err != nil {
 		return err
 	}
 	t.tally.Of = all
 	t.isTotalFixed = true
-	t.items, t.picked = make([]report.OfferItem, len(only)), map[int]download.PickedPart{}
+	t.items = make([]report.OfferItem, len(only))
+	t.picked = map[int]download.PickedPart{}
 	for i, p := range only {
 		item, subdir, err := tree.describePath(ctx, p)
 		if errors.Is(err, report.ErrNotFound) { // an item without an ID is reported as missing
@@ -57,10 +59,12 @@ func (t *offerDownload) pickItems(ctx context.Context, only []names.Path) error 
 			if attrs[dir.Attrs] == nil {
 				attrs[dir.Attrs] = &download.PickedAttrs{ID: dir.Attrs}
 			}
-			part.File, part.Attrs = inside, attrs[dir.Attrs]
+			part.File = inside
+			part.Attrs = attrs[dir.Attrs]
 			part.Attrs.Files = append(part.Attrs.Files, inside)
 		}
-		t.items[i], t.picked[i] = item, part
+		t.items[i] = item
+		t.picked[i] = part
 	}
 	return nil
 }

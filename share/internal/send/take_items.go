@@ -112,7 +112,9 @@ func (t *offerDownload) reportProgress(i int, p report.Progress) {
 	if t.begun && p.Phase != report.PhaseWaiting {
 		p.Phase = report.PhaseFetching
 	}
-	p.Done, p.Total, p.ETA = t.arrived, t.total, 0
+	p.Done = t.arrived
+	p.Total = t.total
+	p.ETA = 0
 	p.Rate = t.lately.Rate(time.Now(), t.arrived)
 	if p.Rate > 0 {
 		p.ETA = time.Duration(float64(p.Total-p.Done) / float64(p.Rate) * float64(time.Second))

@@ -130,7 +130,8 @@ func countPinned(n int) string {
 // CheckRestore returns an error if members of a backup's group are still active or have newer changes, because a restore would
 // exclude these members.
 func CheckRestore(b coord.Backup, members coord.BackupMembers) error {
-	made, until := b.At.Local().Format("2006-01-02"), b.At.Local().Format("2006-01-02 15:04 MST")
+	made := b.At.Local().Format("2006-01-02")
+	until := b.At.Local().Format("2006-01-02 15:04 MST")
 	switch {
 	case len(members.Living) > 0:
 		return fault.Errorf(fault.Refused, "nothing was restored: group %s is still active; %d of its members of %s respond, for example %s",

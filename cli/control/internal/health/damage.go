@@ -165,13 +165,15 @@ func describeSetAside(original, keptAt string) api.Finding {
 			return kind.Report(share.Values{"path": keptAt})
 		}
 	}
-	kind, subject := finding.SetAside.Because(finding.Cause{Text: lostWithOthers}), original
+	kind := finding.SetAside.Because(finding.Cause{Text: lostWithOthers})
+	subject := original
 	name := path.Base(original)
 	switch {
 	case original == listenPortName:
 		kind = finding.NewPort
 	case lostWith[name] != "":
-		kind, subject = finding.SetAside.Because(finding.Cause{Text: lostWith[name]}), name
+		kind = finding.SetAside.Because(finding.Cause{Text: lostWith[name]})
+		subject = name
 	}
 	return kind.About(share.Escape(subject)).Report(share.Values{"path": keptAt})
 }

@@ -56,7 +56,8 @@ func (p *Peer) ExamineDownloadsDisk() DownloadsDisk {
 	d := DownloadsDisk{Path: cmp.Or(p.Downloads(), p.Home), Free: -1}
 	existing, err := localfiles.NearestExistingPath(d.Path)
 	if err == nil && p.Library.CheckMounted(d.Path) == nil {
-		d.Free, d.hasHome = share.FreeSpace(existing), share.IsSameDisk(existing, p.Home)
+		d.Free = share.FreeSpace(existing)
+		d.hasHome = share.IsSameDisk(existing, p.Home)
 	}
 	kind := judgeFreeSpace(d.Free, finding.DownloadsDiskLow, finding.DownloadsDiskFull)
 	d.Finding = kind.About("downloads").Report(share.Values{"free_bytes": d.Free, "path": d.Path})

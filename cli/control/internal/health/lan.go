@@ -27,7 +27,8 @@ const LANListen = time.Second
 
 // probeLAN sends a multicast, and checks what comes back.
 func (p *Peer) probeLAN(ctx context.Context) []api.Finding {
-	n, since := p.Node, time.Now()
+	n := p.Node
+	since := time.Now()
 	if n.LANStatus().Err == nil {
 		n.Greet()
 		p.awaitEchoAndNeighbor(ctx, since)

@@ -29,7 +29,8 @@ func (s *Shares) Add(sh share.Share, standing share.Standing, watch finding.Caus
 	if sh.Download { // the user may do anything with it
 		return
 	}
-	name, atPath := share.Escape(string(sh.Name)), share.Values{"path": sh.Path}
+	name := share.Escape(string(sh.Name))
+	atPath := share.Values{"path": sh.Path}
 	if len(sh.Problems) > 0 && sh.Problems[0].IsDamagedListing() {
 		s.single = append(s.single, finding.DamagedListing.About(name).Because(finding.Cause{Text: sh.Problems[0].Why}).Report(atPath))
 		return

@@ -35,7 +35,8 @@ type Kept struct {
 // names replace the earlier ones.
 func KeepRestrictions(old Earlier, o share.AddOptions, mayReplacePeople bool) (_ share.AddOptions, kept Kept) {
 	if mayReplacePeople && o.Scope.To != "" {
-		old.Scope.To, old.Scope.Also = o.Scope.To, o.Scope.Also
+		old.Scope.To = o.Scope.To
+		old.Scope.Also = o.Scope.Also
 	}
 	if o.Scope.Wider(old.Scope) {
 		kept.Scope = &old.Scope
@@ -69,9 +70,11 @@ func AddPeople(asked, old share.Scope) share.Scope {
 
 // narrowScope returns asked with the restrictions of old. If the two have no person in common, those of old stay.
 func narrowScope(asked, old share.Scope) share.Scope {
-	asked.LANOnly, asked.Unlisted = old.LANOnly || asked.LANOnly, old.Unlisted || asked.Unlisted
+	asked.LANOnly = old.LANOnly || asked.LANOnly
+	asked.Unlisted = old.Unlisted || asked.Unlisted
 	common := slices.DeleteFunc(asked.People(), func(p peer.ID) bool { return !old.Includes(p) })
-	asked.To, asked.Also = old.To, old.Also
+	asked.To = old.To
+	asked.Also = old.Also
 	return asked.LimitTo(common...)
 }
 

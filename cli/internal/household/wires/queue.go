@@ -58,7 +58,8 @@ func (q *queue) take(p []byte) (n int, from net.Addr, err error) {
 		}
 	}
 	first := &q.packets[0]
-	n, from = copy(p, first.data), first.from
+	n = copy(p, first.data)
+	from = first.from
 	first.data = first.data[n:]
 	if len(first.data) == 0 {
 		q.packets = q.packets[1:]
@@ -94,6 +95,7 @@ func (q *queue) end(err error) {
 func (q *queue) abort(err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.packets, q.err = nil, err
+	q.packets = nil
+	q.err = err
 	q.changed.Broadcast()
 }

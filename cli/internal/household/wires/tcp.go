@@ -32,7 +32,8 @@ func (m *Machine) Listen(network, address string) (net.Listener, error) {
 			return nil, err
 		}
 		port := m.choosePort(at.Port())
-		l.key, l.addr = fmt.Sprint(port), net.TCPAddrFromAddrPort(netip.AddrPortFrom(at.Addr(), port))
+		l.addr = net.TCPAddrFromAddrPort(netip.AddrPortFrom(at.Addr(), port))
+		l.key = fmt.Sprint(port)
 	}
 	if m.listeners[l.key] != nil {
 		return nil, &net.OpError{Op: "listen", Net: network, Err: syscall.EADDRINUSE}
@@ -99,9 +100,11 @@ func (m *Machine) connect(network, address string) (*conn, error) {
 		return nil, nil
 	}
 	port := m.choosePort(0)
-	local, seen := netip.AddrPortFrom(m.addr, port), netip.AddrPortFrom(from, port)
+	local := netip.AddrPortFrom(m.addr, port)
+	seen := netip.AddrPortFrom(from, port)
 	near, far := newPair(net.TCPAddrFromAddrPort(local), net.TCPAddrFromAddrPort(seen), net.TCPAddrFromAddrPort(to))
-	m.conns[near], other.conns[far] = true, true
+	m.conns[near] = true
+	other.conns[far] = true
 	return near, other.listeners[fmt.Sprint(to.Port())].enqueue(far)
 }
 

@@ -30,7 +30,8 @@ func (s *udpSocket) ReadFrom(p []byte) (int, net.Addr, error) { return s.in.take
 
 // WriteTo delivers a multicast to all machines of the network, including the sender.
 func (s *udpSocket) WriteTo(p []byte, addr net.Addr) (int, error) {
-	m, to := s.machine, addr.(*net.UDPAddr).AddrPort()
+	to := addr.(*net.UDPAddr).AddrPort()
+	m := s.machine
 	m.internet.mu.Lock()
 	defer m.internet.mu.Unlock()
 	if m.network == nil {

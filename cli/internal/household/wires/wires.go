@@ -86,7 +86,8 @@ func (m *Machine) Plug(n *Network, host byte) {
 	defer m.internet.mu.Unlock()
 	addr := n.subnet.Addr().As4()
 	addr[3] = host
-	m.network, m.addr = n, netip.AddrFrom4(addr)
+	m.network = n
+	m.addr = netip.AddrFrom4(addr)
 	m.plugs++
 }
 
@@ -94,7 +95,9 @@ func (m *Machine) Plug(n *Network, host byte) {
 func (m *Machine) Unplug() {
 	m.internet.mu.Lock()
 	conns := m.conns
-	m.network, m.addr, m.conns = nil, netip.Addr{}, map[*conn]bool{}
+	m.network = nil
+	m.addr = netip.Addr{}
+	m.conns = map[*conn]bool{}
 	m.internet.mu.Unlock()
 	for c := range conns {
 		c.reset()

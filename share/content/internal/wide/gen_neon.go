@@ -220,7 +220,8 @@ func (p *neon) compress(message [16]int) {
 	p.emitLine("\tMOVD $rotate8<>(SB), R13")
 	p.emitLine("\tFMOVQ (R13), F31")
 
-	v, spare := [16]int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15}, 30
+	v := [16]int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15}
+	spare := 30
 	for _, half := range halfRounds() {
 		for word, rotate := range [2]int{12, 7} {
 			for _, q := range half {

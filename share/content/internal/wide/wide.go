@@ -41,7 +41,8 @@ func (k Kernel) Chunks(cvs [][8]uint32, data []byte, counter uint64) int {
 	if k == Portable {
 		return chunksPortable(cvs, data, counter)
 	}
-	count, lanes := 0, k.laneCount()
+	count := 0
+	lanes := k.laneCount()
 	for ; len(data) >= lanes*chunkSize; data = data[lanes*chunkSize:] {
 		k.hashChunks(cvs[count:], &data[0], counter+uint64(count), 0, 0, 0)
 		count += lanes

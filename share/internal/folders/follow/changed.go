@@ -66,11 +66,13 @@ func extractChanges(f *catalog.Followed, saved, now, part Version) (*VersionDiff
 		}
 		c.Paths = append(c.Paths, p)
 		if had && was.Kind == names.KindFile {
-			c.Files, c.Size = c.Files-1, c.Size-was.Size
+			c.Files--
+			c.Size -= was.Size
 		}
 		if has {
 			if e.Kind == names.KindFile {
-				c.Files, c.Size = c.Files+1, c.Size+e.Size
+				c.Files++
+				c.Size += e.Size
 			}
 			if err := part.List.Write(e); err != nil {
 				return nil, err

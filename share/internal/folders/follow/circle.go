@@ -25,7 +25,8 @@ import (
 
 // checkCircle returns a NestedError or a Question if the publisher's version c has files of this peer's watched shares.
 func (k *followKind) checkCircle(c content.ID, publisher *listing.File) error {
-	f, wasNested := k.record, k.record.Nested
+	f := k.record
+	wasNested := k.record.Nested
 	f.Nested = false
 	for r, err := range k.follower.Catalog.Shares() {
 		if err != nil {

@@ -56,7 +56,8 @@ func (fo *Follower) DamagedJournals() []string {
 func (fo *Follower) findDamagedJournals() (damaged []string) {
 	intact := map[string]disk.Identity{}
 	for _, f := range fo.List() {
-		current, setAside := filepath.Join(f.Dir, journalPath), filepath.Join(f.Dir, damagedJournalPath)
+		current := filepath.Join(f.Dir, journalPath)
+		setAside := filepath.Join(f.Dir, damagedJournalPath)
 		if _, err := os.Lstat(setAside); err == nil {
 			damaged = append(damaged, setAside)
 		}

@@ -45,7 +45,8 @@ func (u *Update) settleLeftovers(question string) (asked int64) {
 		case question != "" && w.Asked == question:
 			asked++
 		case l.mayBeDamaged:
-			w.Orphaned, w.Asked = true, ""
+			w.Orphaned = true
+			w.Asked = ""
 			if w != *l.record {
 				u.batch.put = append(u.batch.put, w)
 			}

@@ -53,7 +53,10 @@ func (u *Update) examineFile(ctx context.Context, local string, size int64, want
 	p.identity = disk.IdentityOf(info)
 	isRecorded := !w.ID.IsZero() && w.Damaged.IsZero() && placing.IsSame(w.Identity, p.identity)
 	if isRecorded && (w.ID == wanted || !p.identity.Settable()) {
-		p.untouched, p.exactly, p.id, p.origin = true, true, w.ID, w.Origin
+		p.untouched = true
+		p.exactly = true
+		p.id = w.ID
+		p.origin = w.Origin
 		return p, nil
 	}
 	hasSize := func(w *catalog.FollowedFile) bool { return w.Identity.Size == info.Size() }
@@ -66,12 +69,14 @@ func (u *Update) examineFile(ctx context.Context, local string, size int64, want
 		return p, nil // it can't be read, so treat it as edited
 	}
 	defer f.Close()
-	start, written := time.Now(), disk.HasWriter(f)
+	start := time.Now()
+	written := disk.HasWriter(f)
 	p.id, p.outboard, err = disk.Hash(ctx, f, info.Size(), true, func(int) {})
 	if ctx.Err() != nil {
 		return p, ctx.Err()
 	}
-	p.identity, p.read = disk.IdentityOf(info).SettledInPlace(written, start), time.Now()
+	p.identity = disk.IdentityOf(info).SettledInPlace(written, start)
+	p.read = time.Now()
 	if err == nil {
 		p.origin, p.untouched = findOrigin(p.id, w, u.beside[local])
 	}

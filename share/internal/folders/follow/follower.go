@@ -138,7 +138,8 @@ func newJob(f catalog.Followed) *job {
 
 // The caller holds Follower.mu.
 func (j *job) setStatus(s report.FollowState, problem error) {
-	f, text := j.record, ""
+	f := j.record
+	text := ""
 	if problem != nil {
 		text = names.Escape(report.ShortError(problem))
 	}
@@ -156,7 +157,8 @@ func (fo *Follower) List() []report.Followed {
 	for _, j := range fo.jobs {
 		status := j.status
 		status.FollowedHere = j.surveys.result
-		status.Kept, status.KeptPaths = j.kept.count, j.kept.first
+		status.Kept = j.kept.count
+		status.KeptPaths = j.kept.first
 		list = append(list, status)
 	}
 	return list
@@ -300,7 +302,8 @@ func (fo *Follower) Run(ctx context.Context) error {
 	fo.mu.Lock()
 	fo.run = func(j *job) {
 		ctx, end := context.WithCancel(ctx)
-		j.end, j.done = end, make(chan struct{})
+		j.end = end
+		j.done = make(chan struct{})
 		g.Go(func() error {
 			defer close(j.done)
 			defer end()
@@ -350,16 +353,19 @@ func (fo *Follower) runJob(ctx context.Context, j *job) {
 	j.slow.progress = func(p report.Progress) { fo.reportProgress(j, p) }
 	defer fo.storeClocks(j)
 	defer j.slow.stopAll()
-	retry, began := retryMin, time.Now()
+	retry := retryMin
+	began := time.Now()
 	for ctx.Err() == nil {
 		err := fo.updateDirectory(ctx, j, time.Since(began))
 		began = time.Now()
-		next, most := searchEvery, retryHere
+		next := searchEvery
+		most := retryHere
 		if errors.Is(err, report.ErrNotFound) || errors.Is(err, report.ErrUnreachable) || errors.Is(err, report.ErrPartial) {
 			most = retryMax
 		}
 		if err != nil && !errors.As(err, new(*Question)) && !errors.As(err, new(*NestedError)) {
-			next, retry = min(retry, most), 2*min(retry, most)
+			next = min(retry, most)
+			retry = 2 * min(retry, most)
 		} else {
 			retry = retryMin
 		}
@@ -385,7 +391,8 @@ func (fo *Follower) updateDirectory(ctx context.Context, j *job, sinceLastCall t
 		j.accepted = nil
 	}
 	if len(j.peers) > 0 {
-		f.Peers, j.peers = mergePeers(j.peers, f.Peers), nil
+		f.Peers = mergePeers(j.peers, f.Peers)
+		j.peers = nil
 	}
 	requested := j.requested
 	j.requested = requests{}
@@ -397,7 +404,8 @@ func (fo *Follower) updateDirectory(ctx context.Context, j *job, sinceLastCall t
 		requested.repair = requested.repair || here.Damaged > 0
 	}
 	f.Unfinished = f.Unfinished || f.Refetch || requested.repair
-	begun, start := false, time.Now()
+	begun := false
+	start := time.Now()
 	got, err := fo.updateOrGiveWay(ctx, &f, sinceLastCall, func(p report.Progress) {
 		fo.mu.Lock()
 		if !begun { // there is a new version
@@ -435,7 +443,8 @@ func (fo *Follower) updateDirectory(ctx context.Context, j *job, sinceLastCall t
 		j.status.Checked = f.Heard
 	}
 	j.question = nil
-	state, problem := report.FollowCurrent, err
+	state := report.FollowCurrent
+	problem := err
 	if errors.As(err, &j.question) {
 		state = report.FollowAsking
 	} else if err != nil {
@@ -446,7 +455,8 @@ func (fo *Follower) updateDirectory(ctx context.Context, j *job, sinceLastCall t
 		problem = checkConfirmed(f, start)
 	}
 	j.setStatus(state, problem)
-	j.status.Problems, j.status.ProblemCount = got.Problems, got.ProblemCount
+	j.status.Problems = got.Problems
+	j.status.ProblemCount = got.ProblemCount
 	fo.changed.Ring()
 	return err
 }
@@ -454,7 +464,8 @@ func (fo *Follower) updateDirectory(ctx context.Context, j *job, sinceLastCall t
 func (fo *Follower) reportProgress(j *job, p report.Progress) {
 	fo.mu.Lock()
 	if p.Phase == report.PhaseFetching && j.status.State == report.FollowUpdating {
-		j.status.Done, j.status.Total = p.Done, p.Total
+		j.status.Done = p.Done
+		j.status.Total = p.Total
 	}
 	fo.mu.Unlock()
 	j.reporting.Lock()
@@ -506,7 +517,8 @@ func checkConfirmed(f catalog.Followed, since time.Time) error {
 
 // awaitNewVersion waits until the publisher of a directory has a new version, or the given time has passed.
 func (fo *Follower) awaitNewVersion(ctx context.Context, j *job, timeout time.Duration) {
-	due, ask := time.After(timeout), time.Tick(newsEvery)
+	due := time.After(timeout)
+	ask := time.Tick(newsEvery)
 	for {
 		select {
 		case <-ctx.Done():

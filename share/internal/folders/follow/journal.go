@@ -77,7 +77,8 @@ func identifyJournal(root *os.Root) (id string, size int64) {
 // publisher's directory. It ignores an incomplete last line, which a crash may have left.
 func (u *Update) readJournal() map[string]*catalog.FollowedFile {
 	var head journalHead
-	records, f := map[string]*catalog.FollowedFile{}, u.Record
+	records := map[string]*catalog.FollowedFile{}
+	f := u.Record
 	_, err := u.locateJournal().Read(journalLineMax, func(text []byte) error {
 		if head.Journal == "" {
 			return json.Unmarshal(text, &head)
@@ -87,7 +88,8 @@ func (u *Update) readJournal() map[string]*catalog.FollowedFile {
 		if l.File == nil {
 			delete(records, l.Path)
 		} else {
-			l.File.Path, records[l.Path] = l.Path, l.File
+			l.File.Path = l.Path
+			records[l.Path] = l.File
 		}
 		return err
 	})
@@ -111,7 +113,8 @@ func (u *Update) reconcileRecordsWithJournal(ctx context.Context) error {
 		return nil
 	}
 	u.setAsideDamagedJournal()
-	journal, before := u.readJournal(), u.written
+	journal := u.readJournal()
+	before := u.written
 	switch {
 	case known.ID == "" && len(before) > 0: // an earlier version of this program has written the records
 	case known.ID == "" && journal != nil: // the user follows the directory again, or has lost the data directory
@@ -212,7 +215,8 @@ func (u *Update) appendToJournal(put []catalog.FollowedFile, gone []string) {
 		}
 		return err
 	})
-	mark.Size, mark.Lines = size, mark.Lines+len(gone)+len(put)
+	mark.Size = size
+	mark.Lines = mark.Lines + len(gone) + len(put)
 	if err != nil {
 		mark = catalog.JournalMark{}
 	}

@@ -20,7 +20,9 @@ func (fo *Follower) takeOverMoved(f *catalog.Followed) (oldDir string, err error
 		return "", err
 	}
 	moved := fo.readRecord(j)
-	moved.Key, moved.Dir, moved.Peers = 0, f.Dir, mergePeers(f.Peers, moved.Peers)
+	moved.Key = 0
+	moved.Peers = mergePeers(f.Peers, moved.Peers)
+	moved.Dir = f.Dir
 	moved.Version = content.ID{} // so that the next update shares the directory at its new path
 	moved.Journal.Size = 0       // so that it takes the records of the files from the journal
 	moved.Refetch = true

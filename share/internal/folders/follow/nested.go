@@ -95,7 +95,8 @@ func dropRepetitions(p string) iter.Seq[string] {
 // A directory counts as a copy if it has half of the share's files, because it may be older than the share. If
 // byName is true, files with the same name and another content also count.
 func FindCopy(share, publisher *listing.File, followed names.Path, byName bool) (names.Path, error) {
-	own, found := map[string]content.ID{}, map[string]int{}
+	own := map[string]content.ID{}
+	found := map[string]int{}
 	for e, err := range share.Entries() {
 		if err != nil {
 			return "", err

@@ -21,9 +21,13 @@ func (u *Update) recordPlannedWrites(ctx context.Context) error {
 			next = *w
 		}
 		if s := u.Leaving[t.Local]; s != nil && s.Path == t.Local { // also if an interrupted update has written the file
-			next.ID, next.Identity, next.Origin = s.ID, s.Found, s.Origin
+			next.ID = s.ID
+			next.Identity = s.Found
+			next.Origin = s.Origin
 		}
-		next.Next, next.Beside, next.Dir = t.Entry.ID, t.Beside, false
+		next.Next = t.Entry.ID
+		next.Beside = t.Beside
+		next.Dir = false
 		next.Arrived = u.findArrival(t)
 		u.batch.put = append(u.batch.put, next)
 		if err := u.flushIfFull(ctx); err != nil {

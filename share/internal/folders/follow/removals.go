@@ -99,8 +99,12 @@ func (u *Update) holdBackLosses(ctx context.Context) (asked, err error) {
 			guard.NoteSettledLoss(u.Now)
 		}
 	}
-	stored.AskedAt, stored.Settled, stored.Known = guard.AskedAt, guard.Settled, true
-	f.Most, f.MostAt, f.Losses = int(guard.Most), guard.MostAt, stored
+	stored.AskedAt = guard.AskedAt
+	stored.Settled = guard.Settled
+	stored.Known = true
+	f.Most = int(guard.Most)
+	f.MostAt = guard.MostAt
+	f.Losses = stored
 	changedHere := u.settleLeftovers(stored.Open.ID)
 	if !guard.IsAsking() {
 		return nil, nil
@@ -177,7 +181,8 @@ func (u *Update) mayHaveUnstoredQuestion() bool { return u.Record.Unfinished && 
 // storeHeldFiles writes into the records of the files which question holds them, and returns the open question. If the last one
 // has ended, all files that are held back form the question next.
 func (u *Update) storeHeldFiles(ctx context.Context, guard *losses.Guard, returned []*catalog.FollowedFile, next catalog.LossQuestion) (catalog.LossQuestion, error) {
-	open, isStillOpen := u.Record.Losses.Open, false
+	open := u.Record.Losses.Open
+	isStillOpen := false
 	for p := range guard.Asked {
 		isStillOpen = isStillOpen || (open.ID != "" && u.written[string(p)].Asked == open.ID)
 	}
@@ -186,7 +191,8 @@ func (u *Update) storeHeldFiles(ctx context.Context, guard *losses.Guard, return
 		open = catalog.LossQuestion{}
 	} else if !isStillOpen {
 		next.ID = rand.Text()
-		open, mark = next, next.ID
+		open = next
+		mark = next.ID
 	}
 	for _, w := range returned {
 		if err := u.setQuestion(ctx, w, ""); err != nil {
@@ -207,7 +213,8 @@ func (u *Update) storeHeldFiles(ctx context.Context, guard *losses.Guard, return
 }
 
 func (u *Update) setQuestion(ctx context.Context, w *catalog.FollowedFile, id string) error {
-	w.Asked, w.Orphaned = id, false
+	w.Asked = id
+	w.Orphaned = false
 	u.batch.put = append(u.batch.put, *w)
 	return u.flushIfFull(ctx)
 }
@@ -226,7 +233,8 @@ func (u *Update) keepHeldFiles(guard *losses.Guard) {
 // describeLoss returns the open question. changedHere is the number of its files that the user has since edited or deleted.
 func (u *Update) describeLoss(guard *losses.Guard, r removals, changedHere int64) error {
 	open := u.Record.Losses.Open
-	held, emptied := changedHere, int64(0)
+	held := changedHere
+	emptied := int64(0)
 	for p := range guard.Asked {
 		if u.written[string(p)].Asked != open.ID {
 			continue
@@ -236,7 +244,9 @@ func (u *Update) describeLoss(guard *losses.Guard, r removals, changedHere int64
 			emptied++
 		}
 	}
-	verb, amount, key := "removed or emptied", fmt.Sprint(held), "followed.deleted"
+	verb := "removed or emptied"
+	amount := fmt.Sprint(held)
+	key := "followed.deleted"
 	switch emptied {
 	case 0:
 		verb = "removed"

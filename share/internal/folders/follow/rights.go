@@ -37,7 +37,8 @@ func (c modeChanges) listNarrowed() iter.Seq2[disk.Attrs, error] {
 		return c.now.Attrs.Attrs()
 	}
 	return func(yield func(disk.Attrs, error) bool) {
-		earlier, now := listing.SeekAttrs(c.earlier), listing.SeekAttrs(c.now.Attrs)
+		earlier := listing.SeekAttrs(c.earlier)
+		now := listing.SeekAttrs(c.now.Attrs)
 		defer earlier.Stop()
 		defer now.Stop()
 		for _, p := range touched {
@@ -69,7 +70,8 @@ func (u *Update) takeRights(ctx context.Context) error {
 		}
 	}
 	if u.Problems.Count == problems { // otherwise the next update tries again
-		u.Record.Attrs, u.Record.Mode = u.Attrs, u.Modes.now.Attrs.DirMode("")
+		u.Record.Mode = u.Modes.now.Attrs.DirMode("")
+		u.Record.Attrs = u.Attrs
 	}
 	return nil
 }
@@ -80,8 +82,10 @@ func (k *followKind) takeRightsWithoutUpdate(ctx context.Context, got *download.
 	withoutJournal := *k.record
 	withoutJournal.Journal = catalog.JournalMark{}
 	u := k.newUpdate()
-	u.Record, u.Old = &withoutJournal, &withoutJournal.OldVersions
-	u.Tree, u.Listing = &saving.Tree{Attrs: k.now.Attrs}, k.now.List
+	u.Record = &withoutJournal
+	u.Old = &withoutJournal.OldVersions
+	u.Tree = &saving.Tree{Attrs: k.now.Attrs}
+	u.Listing = k.now.List
 	if err := u.Open(); err != nil {
 		return err
 	}
@@ -91,7 +95,8 @@ func (k *followKind) takeRightsWithoutUpdate(ctx context.Context, got *download.
 			return err
 		}
 	}
-	k.record.LimitedTo, k.record.Mode = withoutJournal.Attrs, withoutJournal.Mode
+	k.record.LimitedTo = withoutJournal.Attrs
+	k.record.Mode = withoutJournal.Mode
 	return u.reportProblems(got)
 }
 

@@ -61,7 +61,8 @@ func (u *Update) downloadWhatFits(ctx context.Context, wanted []*placing.Target)
 	var postponed error
 	first := u.Targets[fitting].Local
 	if fitting > 0 {
-		u.Targets, postponed = u.Targets[:fitting], report.ErrNoSpace
+		u.Targets = u.Targets[:fitting]
+		postponed = report.ErrNoSpace
 		u.Problems.Add(report.ProblemOf(first, postponed)) // also keeps what has arrived of it
 	}
 	err := cmp.Or(u.downloadLargeLast(ctx, wanted), postponed)

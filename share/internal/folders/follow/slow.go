@@ -80,7 +80,8 @@ func (s *slowDownloads) start(ctx context.Context, d *download.Download, scope r
 	d.Meter.Report = func(p report.Progress) {
 		s.done.Add(p.Done - done)
 		done = p.Done
-		p.Done, p.Total = s.done.Load(), s.total.Load()
+		p.Done = s.done.Load()
+		p.Total = s.total.Load()
 		if p.Phase == report.PhaseFetching {
 			s.progress(p)
 		}
@@ -189,14 +190,16 @@ func (u *Update) downloadLargeLast(ctx context.Context, wanted []*placing.Target
 	}
 	waiting = append(waiting, u.listSlowTargets()...)
 	u.isUnfinished = len(waiting) > 0
-	u.Targets, u.Later = quick, slices.Concat(large, waiting)
+	u.Targets = quick
+	u.Later = slices.Concat(large, waiting)
 	if err := u.DownloadMissing(ctx, u.Tree); err != nil || len(large) == 0 {
 		return err
 	}
 	if err := cmp.Or(u.setAsideRemovedFiles(ctx, wanted, large), u.flushBatch(ctx)); err != nil {
 		return err
 	}
-	u.Targets, u.Later = large, waiting
+	u.Targets = large
+	u.Later = waiting
 	if u.slow == nil {
 		return u.DownloadMissing(ctx, u.Tree)
 	}

@@ -73,7 +73,8 @@ func (fo *Follower) startSurvey(ctx context.Context, j *job) {
 		return
 	}
 	ended := make(chan struct{})
-	j.surveys.running, j.surveys.started = ended, time.Now()
+	j.surveys.running = ended
+	j.surveys.started = time.Now()
 	go func() { // it ends at the latest when the catalog is closed
 		defer close(ended)
 		fo.surveyDir(ctx, j)
@@ -102,7 +103,8 @@ func (fo *Follower) surveyDir(ctx context.Context, j *job) report.FollowedHere {
 	if !reflect.DeepEqual(j.surveys.result, s.found) {
 		fo.changed.Ring()
 	}
-	j.surveys.result, j.surveys.resultOf = s.found, began
+	j.surveys.result = s.found
+	j.surveys.resultOf = began
 	j.surveys.reusable = time.Now().Add(time.Duration(f.Files/filesPerStep) * reusePerStep)
 	return s.found
 }
@@ -121,7 +123,8 @@ func (fo *Follower) countKept(j *job, dir string) {
 	count, first := j.kept.files.List(dir, pathsShown)
 	fo.mu.Lock()
 	defer fo.mu.Unlock()
-	j.kept.count, j.kept.first = count, first
+	j.kept.count = count
+	j.kept.first = first
 }
 
 func (fo *Follower) hasUnfinishedUpdate(j *job) bool {
@@ -296,7 +299,8 @@ func readFile(ctx context.Context, root *os.Root, local string, prepare func(*os
 	}
 	defer f.Close()
 	prepare(f)
-	start, written := time.Now(), disk.HasWriter(f)
+	start := time.Now()
+	written := disk.HasWriter(f)
 	found.ID, _, err = disk.Hash(ctx, f, info.Size(), true, read)
 	if err != nil {
 		return found, err

@@ -75,7 +75,9 @@ type Update struct {
 // A crash at any moment loses nothing. Before a file is replaced, its record names the new content. Files
 // that are replaced or removed are moved to [disk.OldDir].
 func (u *Update) Run(ctx context.Context) error {
-	u.Old, u.Saved, u.Flush = &u.Record.OldVersions, u.recordSaved, u.flushBatch
+	u.Old = &u.Record.OldVersions
+	u.Saved = u.recordSaved
+	u.Flush = u.flushBatch
 	u.Prepare = u.removeDatabaseLogs
 	u.ModeOfDir = func(dir string) fs.FileMode { return u.modes[dir] }
 	if err := u.Open(); err != nil {
@@ -94,7 +96,8 @@ func (u *Update) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	u.Record.Unfinished, u.Record.Since = true, u.Since
+	u.Record.Unfinished = true
+	u.Record.Since = u.Since
 	if err := u.Catalog.PutFollowed(u.Record); err != nil {
 		return err
 	}
@@ -210,7 +213,8 @@ func (u *Update) loadVersionsAndPlanRemovals(ctx context.Context) error {
 	}
 	for _, local := range slices.Sorted(maps.Keys(u.written)) {
 		w := u.written[local]
-		isStillFile, isStillDir := !w.Dir && u.isFile[local], w.Dir && u.modes[local] != 0
+		isStillFile := !w.Dir && u.isFile[local]
+		isStillDir := w.Dir && u.modes[local] != 0
 		if w.Beside != "" || isStillFile || isStillDir {
 			continue
 		}
@@ -223,9 +227,11 @@ func (u *Update) loadVersionsAndPlanRemovals(ctx context.Context) error {
 
 // listTargets makes a target of each of the publisher's entries. Call it after the records were loaded.
 func (u *Update) listTargets(ctx context.Context) error {
-	u.isFile, u.ids = map[string]bool{}, map[content.ID]bool{}
+	u.isFile = map[string]bool{}
+	u.ids = map[content.ID]bool{}
 	u.modes = map[string]fs.FileMode{".": disk.UsualDirMode}
-	here, attrs := disk.NewLocalizer(u.System), listing.WalkAttrs(u.Tree.Attrs)
+	here := disk.NewLocalizer(u.System)
+	attrs := listing.WalkAttrs(u.Tree.Attrs)
 	defer attrs.Stop()
 	for e, err := range u.Listing.Entries() {
 		if err = cmp.Or(err, ctx.Err()); err != nil {
@@ -239,10 +245,13 @@ func (u *Update) listTargets(ctx context.Context) error {
 			return fmt.Errorf("%w: %q is a reserved name", names.ErrBadListing, names.Escape(local))
 		}
 		t := &placing.Target{Entry: e, Attrs: attrs.Of(e.Path), Local: local}
-		dir, above := local, e.Path
+		dir := local
+		above := e.Path
 		if e.Kind == names.KindFile {
-			u.isFile[local], u.ids[e.ID] = true, true
-			dir, above = path.Dir(local), names.Path(path.Dir(string(e.Path)))
+			u.isFile[local] = true
+			u.ids[e.ID] = true
+			dir = path.Dir(local)
+			above = names.Path(path.Dir(string(e.Path)))
 		}
 		for ; u.modes[dir] == 0; dir, above = path.Dir(dir), names.Path(path.Dir(string(above))) {
 			u.modes[dir] = attrs.DirMode(above)
@@ -251,7 +260,8 @@ func (u *Update) listTargets(ctx context.Context) error {
 	}
 	u.has = len(u.isFile)
 	if u.Changed != nil {
-		u.had, u.has = int(u.Record.Files), int(u.Changed.Files)
+		u.had = int(u.Record.Files)
+		u.has = int(u.Changed.Files)
 		for _, dir := range u.Changed.Dirs {
 			u.modes[string(dir)] = cmp.Or(u.modes[string(dir)], disk.UsualDirMode)
 		}

@@ -126,10 +126,12 @@ func (v *verification) recordDamage(w catalog.FollowedFile, found catalog.FileRe
 
 // awaitRepairs lets an update replace the damaged files, and counts those that it has replaced.
 func (v *verification) awaitRepairs(ctx context.Context) error {
-	fo, why := v.follower, errAwaitsDaemon
+	fo := v.follower
+	why := errAwaitsDaemon
 	isRunning, err := fo.requestRepair(v.job)
 	if isRunning {
-		why, err = errAwaitsSource, fo.awaitUpdate(ctx, v.job)
+		err = fo.awaitUpdate(ctx, v.job)
+		why = errAwaitsSource
 	}
 	if err != nil {
 		return err
@@ -203,7 +205,8 @@ func (fo *Follower) requestRepair(j *job) (isRunning bool, err error) {
 func (fo *Follower) awaitUpdate(ctx context.Context, j *job) error {
 	for {
 		fo.mu.Lock()
-		changed, isUpdating := fo.changed.Next(), j.status.State == report.FollowUpdating
+		changed := fo.changed.Next()
+		isUpdating := j.status.State == report.FollowUpdating
 		fo.mu.Unlock()
 		if !isUpdating {
 			return nil

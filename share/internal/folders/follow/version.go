@@ -87,7 +87,8 @@ func (fo *Follower) updateOrGiveWay(ctx context.Context, f *catalog.Followed, ra
 	m := download.OpenManifest(found[0])
 	isOutdated := f.Group == "" && m.Seq < f.Seq // another peer has answered first
 	hasNewAttrs := hasOtherAttrs(*f, findAttrs(found[0])) && !isOutdated
-	f.Tried, f.Seq = found[0].ID, max(f.Seq, m.Seq)
+	f.Tried = found[0].ID
+	f.Seq = max(f.Seq, m.Seq)
 	if found[0].Kind != names.KindDir {
 		return got, notDirectoryError(f)
 	}
@@ -197,7 +198,8 @@ func (k *followKind) SaveFile(context.Context, resolve.Candidate, *download.Got)
 
 // SaveDir updates the directory to the version c. If it can, it visits only the files that have changed.
 func (k *followKind) SaveDir(ctx context.Context, c resolve.Candidate, list *listing.File, got *download.Got) (err error) {
-	f, m := k.record, download.OpenManifest(c)
+	m := download.OpenManifest(c)
+	f := k.record
 	if err := cmp.Or(k.checkCircle(c.ID, list), k.checkOlderVersion(ctx, m), k.CheckOutsideHome(f.Dir)); err != nil {
 		return err
 	}
@@ -225,7 +227,9 @@ func (k *followKind) SaveDir(ctx context.Context, c resolve.Candidate, list *lis
 	if isFirstUpdate(f) || f.Refetch {
 		narrowIfEmpty(k.root, attrs.DirMode(""))
 	}
-	k.content, k.now, k.system = c, Version{list, attrs}, k.follower.System.On(k.root)
+	k.system = k.follower.System.On(k.root)
+	k.content = c
+	k.now = Version{list, attrs}
 	k.applied, err = k.follower.Listings.Open(cmp.Or(f.Attrs, f.LimitedTo))
 	if err == nil { // they are kept only as long as a share has them
 		defer k.applied.Close()
@@ -256,14 +260,20 @@ func (k *followKind) SaveDir(ctx context.Context, c resolve.Candidate, list *lis
 	if f.Version != c.ID {
 		f.Changed = time.Now().UTC().Truncate(time.Second)
 	}
-	f.Version, f.Tried, f.Scope, f.Unfinished, f.Accepted = c.ID, c.ID, m.Scope, false, nil
-	f.Files, f.Size = u.Tree.Files, u.Tree.Size
+	f.Version = c.ID
+	f.Tried = c.ID
+	f.Scope = m.Scope
+	f.Unfinished = false
+	f.Accepted = nil
+	f.Files = u.Tree.Files
+	f.Size = u.Tree.Size
 	return nil
 }
 
 // reportProblems lists the files that could not be updated in got, and returns an error if there are any.
 func (u *Update) reportProblems(got *download.Got) error {
-	got.Problems, got.ProblemCount = u.Problems.First, u.Problems.Count
+	got.Problems = u.Problems.First
+	got.ProblemCount = u.Problems.Count
 	if got.ProblemCount == 0 {
 		return nil
 	}
@@ -286,7 +296,8 @@ func (k *followKind) checkOlderVersion(ctx context.Context, m report.Manifest) e
 
 // updateAll compares all files, and replaces the share of the directory by a new one.
 func (k *followKind) updateAll(ctx context.Context) (u *Update, err error) {
-	f, u := k.record, k.newUpdate()
+	u = k.newUpdate()
+	f := k.record
 	if isFirstUpdate(f) && !k.share.Own {
 		u.Earlier = k.share.Key
 	}
@@ -334,7 +345,8 @@ func (k *followKind) updateChanged(ctx context.Context, m report.Manifest) (u *U
 	if err = k.runUpdate(ctx, u, part); u.Tree == nil || errors.Is(err, errWhole) {
 		return nil, err
 	}
-	u.Tree.Files, u.Tree.Size = u.Changed.Files, u.Changed.Size
+	u.Tree.Files = u.Changed.Files
+	u.Tree.Size = u.Changed.Size
 	return u, errors.Join(err, k.reviseShare(context.WithoutCancel(ctx), u))
 }
 
@@ -362,8 +374,11 @@ func (k *followKind) runUpdate(ctx context.Context, u *Update, v Version) error 
 	if err := k.RememberScope(k.record.Dir, k.content.ID, t.Contents); err != nil {
 		return err
 	}
-	t.ID, t.SkipBad, t.Attrs = k.content.ID, true, v.Attrs
-	u.Tree, u.Listing = t, v.List
+	t.ID = k.content.ID
+	t.SkipBad = true
+	t.Attrs = v.Attrs
+	u.Tree = t
+	u.Listing = v.List
 	u.IsEdit = k.askAboutEdits(ctx)
 	return u.Run(ctx)
 }
@@ -397,7 +412,8 @@ func (k *followKind) replaceShare(ctx context.Context, u *Update) error {
 // reviseShare changes the existing share to the new version. It replaces only the records of the listing, the
 // attributes, and the files that u has visited.
 func (k *followKind) reviseShare(ctx context.Context, u *Update) error {
-	old, changed := k.share, u.Shared
+	old := k.share
+	changed := u.Shared
 	gone := []string{k.follower.Listings.Path(old.ID), k.follower.Listings.Path(old.Attrs)}
 	for _, p := range u.Changed.Paths {
 		gone = append(gone, filepath.Join(old.Path, filepath.FromSlash(string(p))))
@@ -415,6 +431,7 @@ func (k *followKind) reviseShare(ctx context.Context, u *Update) error {
 func (k *followKind) newShareRecord(u *Update, key catalog.Key, path string, attrs content.ID) catalog.Record {
 	c := k.content
 	r := k.NewRecord(c, download.Got{Name: c.Name, ID: c.ID, Kind: names.KindDir, Path: path, Size: u.Tree.Size, Files: u.Tree.Files})
-	r.Key, r.Attrs = key, attrs
+	r.Key = key
+	r.Attrs = attrs
 	return r
 }

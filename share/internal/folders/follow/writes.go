@@ -21,7 +21,8 @@ import (
 // planFileWrites finds out which files must be written, and where.
 func (u *Update) planFileWrites(ctx context.Context) error {
 	needed := map[*catalog.FollowedFile]bool{} // those of u.beside that stay
-	all, respelled := u.Targets, u.indexRemovedByLowerCase()
+	respelled := u.indexRemovedByLowerCase()
+	all := u.Targets
 	u.Targets = nil
 	for _, t := range all {
 		if t.Entry.Kind == names.KindDir {

@@ -123,7 +123,9 @@ func (a *Archive) isWanted(v oldVersion) bool {
 
 // Find returns the files in disk.OldDir that have some of the contents, by their paths. It reads only those with the right sizes.
 func (a *Archive) Find(ctx context.Context, contents Contents) map[string]catalog.HashedFile {
-	found, missing, sizes := map[string]catalog.HashedFile{}, maps.Clone(contents), contents.countSizes()
+	found := map[string]catalog.HashedFile{}
+	missing := maps.Clone(contents)
+	sizes := contents.countSizes()
 	dirs := a.listDirs()
 	slices.Reverse(dirs) // an undo mostly wants the newest
 	for _, dir := range append(dirs, stagingDir) {

@@ -96,7 +96,8 @@ const changedMax = 16
 
 // Open must be called before the first change. After success, the caller must call Close.
 func (b *Batch) Open() (err error) {
-	b.Leaving, b.changed = map[string]*Source{}, map[string]bool{}
+	b.Leaving = map[string]*Source{}
+	b.changed = map[string]bool{}
 	if b.Old.Old == nil {
 		b.Old.Old = map[string]time.Time{}
 	}

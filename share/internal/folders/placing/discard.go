@@ -53,7 +53,8 @@ func WriteMark(dir string) (mark string, remove func()) {
 		return "", func() {}
 	}
 	mark = rand.Text()
-	at, isNew := oldPath("", markPrefix+mark), disk.Mkdir(root, disk.OldDir, 0o700) == nil
+	at := oldPath("", markPrefix+mark)
+	isNew := disk.Mkdir(root, disk.OldDir, 0o700) == nil
 	if disk.WriteFile(root, at, nil, 0o600) != nil {
 		mark = ""
 	}

@@ -91,7 +91,8 @@ func (b *Batch) KeepIfLastIntact(s *Source, next *Target) {
 
 func (s *Source) keepForEver() {
 	if s.Origin != catalog.Users {
-		s.Origin, s.lastIntact = catalog.Users, true
+		s.Origin = catalog.Users
+		s.lastIntact = true
 	}
 }
 
@@ -149,7 +150,8 @@ func (b *Batch) KeepMovedIfLastIntact(removed []*Source) {
 	if len(removed) == 0 {
 		return
 	}
-	newcomers, known := Newcomers{}, map[content.ID]bool{}
+	newcomers := Newcomers{}
+	known := map[content.ID]bool{}
 	for _, s := range b.Leaving {
 		known[s.ID] = true
 	}

@@ -58,7 +58,8 @@ func (b *Batch) DownloadMissing(ctx context.Context, tree *saving.Tree) error {
 // closes the directory.
 func (b *Batch) OpenStaging(targets []*Target) (*os.Root, error) {
 	for _, t := range targets {
-		t.replaces, t.foreign = b.Leaving[t.Local] != nil, b.Foreign
+		t.replaces = b.Leaving[t.Local] != nil
+		t.foreign = b.Foreign
 	}
 	if err := disk.MkdirAll(b.Root, stagingPath, 0o700); err != nil {
 		return nil, disk.NoSpace(err)
@@ -229,7 +230,8 @@ func newStaging(ctx context.Context, root *os.Root, synced *disk.TreeSync, targe
 		if first := firsts[t.Entry.ID]; first != t {
 			s.twins[first] = append(s.twins[first], t)
 		} else {
-			s.wanted, s.targets[stagedName(t)] = append(s.wanted, t), t
+			s.wanted = append(s.wanted, t)
+			s.targets[stagedName(t)] = t
 		}
 	}
 	return s
@@ -316,7 +318,8 @@ func (s *staging) handOverWhole() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	whole := s.whole
-	s.whole, s.bytes = nil, 0
+	s.whole = nil
+	s.bytes = 0
 	if len(whole) == 0 {
 		return nil
 	}

@@ -48,7 +48,8 @@ func (k *KeptFiles) List(dir string, firstMax int) (count int64, first []string)
 }
 
 func (k *KeptFiles) recount(dir string, firstMax int) {
-	k.count, k.first = 0, nil
+	k.count = 0
+	k.first = nil
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		k.counted = time.Time{}

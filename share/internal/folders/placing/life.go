@@ -40,7 +40,8 @@ func (a *Archive) measureLives(versions []*oldVersion, current fs.FileInfo) {
 		if i+1 < len(versions) {
 			next = versions[i+1].info
 		}
-		moved, written := a.findTimeOfMove(v), v.info.ModTime()
+		moved := a.findTimeOfMove(v)
+		written := v.info.ModTime()
 		if written.After(began) && written.Before(moved) { // the user's own edits in between have left no old versions
 			began = written
 		}
@@ -105,11 +106,13 @@ func markLongestLived(versions []*oldVersion) (marked bool) {
 		most := briefLife
 		for _, v := range versions {
 			if lived := measure(v.life); lived > most {
-				longest, most = v, lived
+				longest = v
+				most = lived
 			}
 		}
 		if longest != nil {
-			longest.facts.vital, marked = true, true
+			longest.facts.vital = true
+			marked = true
 		}
 	}
 	return marked

@@ -55,7 +55,8 @@ func (b *Batch) placeFile(ctx context.Context, from string, t *Target, outboard 
 	if present != nil {
 		b.redateIfRepaired(present, t)
 	}
-	b.changed[path.Dir(from)], b.changed[path.Dir(t.Local)] = true, true
+	b.changed[path.Dir(from)] = true
+	b.changed[path.Dir(t.Local)] = true
 	info, err := disk.LstatIn(b.Root, t.Local)
 	if err != nil {
 		return err

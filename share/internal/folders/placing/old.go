@@ -25,7 +25,8 @@ func oldVersionTimestamp(f *catalog.OldVersions, now time.Time) time.Time {
 // is the time since the last call. Old.Clock follows this machine's clock, but advances at most a day for each
 // hour that this program runs, so that a wrong clock does not delete everything. It then calls LeaveRoom.
 func (a *Archive) Expire(now time.Time, ran, keep time.Duration) (err error) {
-	f, root := a.Old, a.Root
+	f := a.Old
+	root := a.Root
 	if f.Clock.IsZero() {
 		f.Clock = now.Round(0) // with a monotonic reading, comparisons would not see that the clock is set back
 	}

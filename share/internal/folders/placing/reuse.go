@@ -40,7 +40,8 @@ func (b *Batch) MoveLocal(ctx context.Context) error {
 			return Move{}, ErrBusy
 		}
 		s := all[0]
-		free[t.Entry.ID], vacated = all[1:], append(vacated, path.Dir(s.Path))
+		free[t.Entry.ID] = all[1:]
+		vacated = append(vacated, path.Dir(s.Path))
 		err := b.SetAside(s)
 		if err == nil && s.At == s.Path {
 			err = ErrBusy // the file was deleted here in the meantime
@@ -74,7 +75,8 @@ func (b *Batch) restoreFile(ctx context.Context, m Move) error {
 			return ErrBusy
 		}
 	}
-	at, wanted := m.From, m.To.Entry
+	at := m.From
+	wanted := m.To.Entry
 	if !b.hasContent(ctx, at, wanted.ID) {
 		_, local := splitOldPath(at)
 		at = b.locate(ctx, local, wanted.ID, wanted.Size)

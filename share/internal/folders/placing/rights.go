@@ -34,7 +34,8 @@ func (d *DiskModes) Probe(root *os.Root) DiskModes {
 // LimitMode gives the entry that info describes the permissions own, without the rights that its original denies to the group and to
 // others. It returns the mode that the entry has afterwards. It returns ErrModeStays if other users can still read more than they may.
 func (d *DiskModes) LimitMode(root *os.Root, local string, info fs.FileInfo, own, original fs.FileMode) (fs.FileMode, error) {
-	now, wanted := info.Mode(), own.Perm()&(original|0o700)
+	now := info.Mode()
+	wanted := own.Perm() & (original | 0o700)
 	if wanted == now.Perm() || d.Probe(root).Fixed {
 		return now, nil
 	}

@@ -93,7 +93,8 @@ func dayOfDir(dir string) string { return dir[:min(len(dir), len(time.DateOnly))
 
 // listDispensable returns the versions that may give way to the targets, in the order in which they do.
 func (a *Archive) listDispensable(all []oldVersion, targets []*Target) []oldVersion {
-	byFile, isTarget := map[string][]*oldVersion{}, map[string]bool{}
+	byFile := map[string][]*oldVersion{}
+	isTarget := map[string]bool{}
 	for _, t := range targets {
 		isTarget[t.Local] = true
 	}
@@ -121,7 +122,8 @@ func (a *Archive) compareUrgency(v, w oldVersion) int {
 
 // compareVersions sets the facts that follow from the order of the versions of one file, which begins with the oldest.
 func (a *Archive) compareVersions(versions []*oldVersion, isTarget bool) {
-	oldest, newest := versions[0], versions[len(versions)-1]
+	oldest := versions[0]
+	newest := versions[len(versions)-1]
 	if oldest == newest {
 		oldest.facts.vital = true
 		return
@@ -149,7 +151,8 @@ func (a *Archive) compareVersions(versions []*oldVersion, isTarget bool) {
 		}
 	}
 	if lasting != nil { // an undo skips the brief ones after it
-		lasting.facts.between, lasting.facts.undoable = false, !newest.life.isLasting()
+		lasting.facts.between = false
+		lasting.facts.undoable = !newest.life.isLasting()
 	}
 	newest.facts.undoable = true
 	newest.facts.superseded = isTarget && newest != firstOfDay && !newest.hasLastedOvernight()

@@ -26,7 +26,8 @@ type likeness struct {
 // Add records an awaited file. Its ID may be zero. isNew is true if it replaces no file. The author is the device that has made it.
 func (a *Awaited) Add(p names.Path, id content.ID, author string, isNew bool) {
 	if a.contents == nil {
-		a.contents, a.alike = map[content.ID]bool{}, map[likeness]bool{}
+		a.contents = map[content.ID]bool{}
+		a.alike = map[likeness]bool{}
 	}
 	if !id.IsZero() {
 		a.contents[id] = true

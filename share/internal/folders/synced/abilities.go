@@ -28,7 +28,9 @@ func (x *exchange) noteAbilities(p peer.ID, hello messages.Summary) error {
 		if hello.Reading {
 			d.Seen = time.Now().UTC()
 		}
-		d.greeted, d.paused, d.reading = true, hello.Paused, hello.Reading
+		d.greeted = true
+		d.paused = hello.Paused
+		d.reading = hello.Reading
 		if !slices.Equal(d.Can, hello.Can) {
 			d.Can = hello.Can
 			x.saveDevices()
@@ -82,7 +84,8 @@ func (x *exchange) explainRefusals(s *report.Synced) {
 	}
 	for _, p := range slices.Sorted(maps.Keys(x.members.Unclear)) {
 		if p == x.syncer.Node.ID() {
-			s.State, s.Err = report.FollowWaiting, errNeedsUpdate
+			s.State = report.FollowWaiting
+			s.Err = errNeedsUpdate
 		} else {
 			s.Devices = append(s.Devices, report.SyncedDevice{Peer: p, Name: names.Escape(x.members.Unclear[p].Name), Problem: messages.ErrOutdatedHere.Error()})
 		}
@@ -91,7 +94,8 @@ func (x *exchange) explainRefusals(s *report.Synced) {
 
 // explainEnding tells the user why this device is no member, although nobody has removed it.
 func explainEnding(e members.Ending) error {
-	inviter, by := names.EscapeCut(e.Inviter, members.NameBytesMax), names.EscapeCut(e.By, members.NameBytesMax)
+	inviter := names.EscapeCut(e.Inviter, members.NameBytesMax)
+	by := names.EscapeCut(e.By, members.NameBytesMax)
 	text := fmt.Sprintf("%s has removed %s without knowing that this device had joined through it; this device needs a new code to join again", by, inviter)
 	return report.WithKey(refusal(text), "sync.inviter_removed", report.Values{"device": by, "inviter": inviter})
 }

@@ -91,7 +91,8 @@ func (up *updater) newUpdate(root *os.Root) *update {
 // applyIndex carries out the changes of other devices, and starts the downloads for them. Those that are not on the disk afterwards
 // are counted in up.missing, and are tried again later.
 func (up *updater) applyIndex(ctx context.Context, root *os.Root) error {
-	u, d := up.newUpdate(root), up.downloads
+	u := up.newUpdate(root)
+	d := up.downloads
 	if len(d.failed) > 0 && !time.Now().Before(d.retryAt) && (up.backlog.known == nil || len(d.failed) < DownloadsMax) { // or some would never be tried
 		clear(d.failed)
 		clear(d.problems)
@@ -107,7 +108,9 @@ func (up *updater) applyIndex(ctx context.Context, root *os.Root) error {
 	up.missing = int64(len(gone)+len(wanted)+len(u.unjudged)) - u.done
 	up.guard.noteRestoredFiles(u.restoredFiles)
 	up.backlog.restUntil = time.Now().Add(time.Duration(up.missing) * restPerFile)
-	up.unapplied, up.successorless, up.firstUnavailable = &u.Problems, u.succeeded, ""
+	up.unapplied = &u.Problems
+	up.successorless = u.succeeded
+	up.firstUnavailable = ""
 	for p := range u.unavailable {
 		up.firstUnavailable = min(cmp.Or(up.firstUnavailable, p), p)
 	}
@@ -132,7 +135,8 @@ func (u *update) findDifferences() (gone, wanted []names.Path) {
 	var excluded []names.Path
 	u.stranded = map[content.ID]names.Path{}
 	for p := range u.state.Differing() {
-		v, was := u.state.Get(p), u.state.Here.Get(p)
+		v := u.state.Get(p)
+		was := u.state.Here.Get(p)
 		if p == state.FolderEntry {
 			if v.ID == index.Dir && u.hasOtherMode(v, was) {
 				wanted = append(wanted, p)
@@ -340,7 +344,9 @@ func (u *update) applyOrQueueEntry(ctx context.Context, p names.Path) error {
 	if _, restored := u.restoredFiles[p]; restored || !u.isDirIntact(index.Parent(p)) || !u.reserveName(p) {
 		return errLater
 	}
-	v, local, was := u.state.Get(p), u.state.FindLocalPath(p), u.state.Here.Get(p)
+	v := u.state.Get(p)
+	local := u.state.FindLocalPath(p)
+	was := u.state.Here.Get(p)
 	switch {
 	case v.ID == was.ID:
 		return u.changeAttrs(p, local)
@@ -356,7 +362,8 @@ func (u *update) applyOrQueueEntry(ctx context.Context, p names.Path) error {
 
 // prepareTarget checks that the file at p can be saved now, and returns its target.
 func (u *update) prepareTarget(ctx context.Context, p names.Path, local string) (*placing.Target, error) {
-	v, was := u.state.Get(p), u.state.Here.Get(p)
+	v := u.state.Get(p)
+	was := u.state.Here.Get(p)
 	if !u.isDirIntact(index.Parent(p)) || u.mustWait(p) || u.awaitsOtherRules(p) || v.ID == index.Dir || was.ID == index.Dir { // the last two: it could not be removed
 		return nil, errLater
 	}
@@ -416,7 +423,8 @@ func (u *update) countDone(local string) {
 
 // recordSaved implements placing.Batch.Saved.
 func (u *update) recordSaved(t *placing.Target, outboard *content.Outboard, origin catalog.Origin) {
-	p, absolute := u.paths[t], u.makeAbsolute(t.Local)
+	p := u.paths[t]
+	absolute := u.makeAbsolute(t.Local)
 	now := state.LocalFile{ID: t.Entry.ID, Identity: t.Identity, Name: u.state.Here.Get(p).Name, Own: origin != catalog.Written}
 	now.Arrived = u.findArrival(p, now.ID)
 	u.store.setLocalFile(p, state.WithModes(now, u.state.Get(p), t.Mode))

@@ -13,7 +13,8 @@ import (
 
 // dateArrivals sets the arrivals of the files that a scan has read. It follows findSuccessors.
 func (s *scan) dateArrivals() {
-	leaving, now := losses.Arrivals{}, time.Now()
+	leaving := losses.Arrivals{}
+	now := time.Now()
 	for _, g := range s.gone {
 		leaving[g.was.ID] = g.was.Arrived
 		if g.next != nil {

@@ -30,7 +30,8 @@ type backlog struct {
 // postponeSurplus returns the wanted paths without the new small files that have to wait, and those files. The end of a job leads to
 // another update. A few files that are new since the last update never wait.
 func (u *update) postponeSurplus(wanted []names.Path) (now, postponed []names.Path) {
-	d, before := u.downloads, u.backlog.known
+	d := u.downloads
+	before := u.backlog.known
 	room := max(0, DownloadsMax-len(d.byPath))
 	u.backlog.known = nil
 	if len(wanted) <= max(room, fewFiles) || len(u.exchange.listOnline()) == 0 {
@@ -54,7 +55,10 @@ func (u *update) postponeSurplus(wanted []names.Path) (now, postponed []names.Pa
 			!u.state.Here.Get(p).ID.IsZero() || (fresh <= fewFiles && !before.Has(v.Stamp)):
 			now = append(now, p)
 		case room > 0:
-			now, room, u.backlog.last, d.resumes[p] = append(now, p), room-1, p, v.ID
+			now = append(now, p)
+			room--
+			u.backlog.last = p
+			d.resumes[p] = v.ID
 		default:
 			postponed = append(postponed, p)
 		}

@@ -19,7 +19,8 @@ import (
 
 // countRewrite counts a file for s.rewrites. chown -R and chmod -R change all ctimes as well, but leave the same files.
 func (s *scan) countRewrite(at place, was disk.Identity) {
-	c, now := &s.rewrites, disk.IdentityOf(at.info)
+	c := &s.rewrites
+	now := disk.IdentityOf(at.info)
 	if c.Untouched > 0 || was == (disk.Identity{}) {
 		return
 	}
@@ -27,7 +28,8 @@ func (s *scan) countRewrite(at place, was disk.Identity) {
 	if before := c.Rewritten; was.Ctime == now.Ctime || !same || !certain {
 		c.CountFile(was, now)
 		if c.Rewritten > before && !same {
-			c.Replaced, c.First = c.Replaced+1, min(cmp.Or(c.First, now.Ctime), now.Ctime)
+			c.Replaced++
+			c.First = min(cmp.Or(c.First, now.Ctime), now.Ctime)
 		}
 	}
 }

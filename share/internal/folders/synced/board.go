@@ -42,16 +42,25 @@ func (b *board) noteStart(watched *watch.Tree) {
 // noteEnd is called when the loop has ended.
 func (b *board) noteEnd() {
 	b.showNowhere(0, 0)
-	b.store.withLock(func() { b.settled, b.watched = false, nil })
+	b.store.withLock(func() {
+		b.settled = false
+		b.watched = nil
+	})
 }
 
 func (b *board) showNotRunning() {
-	b.store.withLock(func() { b.status.State, b.status.Err = report.FollowWaiting, errNotRunning })
+	b.store.withLock(func() {
+		b.status.State = report.FollowWaiting
+		b.status.Err = errNotRunning
+	})
 }
 
 // showResumed withdraws the state of a loop that was stopped, because the next one has not looked at the disk yet.
 func (b *board) showResumed() {
-	b.store.withLock(func() { b.status.State, b.status.Err = report.FollowUpdating, nil })
+	b.store.withLock(func() {
+		b.status.State = report.FollowUpdating
+		b.status.Err = nil
+	})
 }
 
 // showBusy ends the state "up to date" until the result of this update is known.
@@ -60,7 +69,8 @@ func (b *board) showBusy() {
 	b.store.mu.Lock()
 	defer b.store.mu.Unlock()
 	if b.status.State == report.FollowCurrent {
-		b.status.State, b.working = report.FollowUpdating, true
+		b.status.State = report.FollowUpdating
+		b.working = true
 	}
 }
 
@@ -76,11 +86,16 @@ type outcome struct {
 
 // showOutcome shows the result of an update to the user and to the other devices. The caller holds mu.
 func (b *board) showOutcome(o outcome) {
-	b.status.State, b.status.Err = o.state, o.reason
-	b.status.Missing, b.status.Held = o.missing, o.held
-	b.status.Problems, b.status.ProblemCount = o.problems.First, o.problems.Count
+	b.status.State = o.state
+	b.status.Err = o.reason
+	b.status.Missing = o.missing
+	b.status.Held = o.held
+	b.status.Problems = o.problems.First
+	b.status.ProblemCount = o.problems.Count
 	b.status.ScanEvery = int64(o.scanEvery / time.Second)
-	b.settled, b.working, b.reads = o.settled, o.working, o.reads
+	b.settled = o.settled
+	b.working = o.working
+	b.reads = o.reads
 	b.announceProgress()
 }
 
@@ -93,7 +108,8 @@ func (b *board) showNowhere(files, size int64) {
 	b.store.mu.Lock()
 	defer b.store.mu.Unlock()
 	if b.status.Nowhere != files || b.status.NowhereSize != size {
-		b.status.Nowhere, b.status.NowhereSize = files, size
+		b.status.Nowhere = files
+		b.status.NowhereSize = size
 		b.syncer.changed.Ring()
 	}
 }
@@ -138,7 +154,8 @@ func (b *board) postUserAnswer(a Answer) error {
 		return newRefusal(report.KeySyncNoQuestion, "%s: there is no question to answer", names.Escape(b.dir))
 	}
 	b.answer = a.LimitTo(b.status.Err)
-	b.status.State, b.status.Err = report.FollowUpdating, nil
+	b.status.State = report.FollowUpdating
+	b.status.Err = nil
 	b.wakeUp()
 	return nil
 }
@@ -170,7 +187,8 @@ func (b *board) measureProgress() progress {
 	if b.store.state != nil {
 		now.partial = b.store.state.HasChoices()
 		if now.partial || b.store.record.HasOwnRules() { // the others count what it lacks
-			now.files, now.away = b.store.state.Files, b.store.state.AwayFiles
+			now.files = b.store.state.Files
+			now.away = b.store.state.AwayFiles
 		}
 		for _, number := range b.store.state.Known {
 			now.stamps += number
@@ -228,7 +246,9 @@ func countAndShorten(paths []names.Path) (int64, []names.Path) {
 func (b *board) forgetLost() error {
 	b.store.mu.Lock()
 	defer b.store.mu.Unlock()
-	b.status.Lost, b.status.LostPaths = 0, nil
-	b.status.Withheld, b.status.WithheldPaths = 0, nil
+	b.status.Lost = 0
+	b.status.LostPaths = nil
+	b.status.Withheld = 0
+	b.status.WithheldPaths = nil
 	return b.store.saveLossesSeen(b.lostAt)
 }

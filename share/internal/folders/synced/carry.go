@@ -22,7 +22,8 @@ type cargo struct {
 
 // findAbsentInRenamedDirs returns the entries that are not on this disk, and whose directory the user has renamed.
 func (s *scan) findAbsentInRenamedDirs(ignored []names.Path) cargo {
-	renamed, tops := s.findRenamedDirs(), map[names.Path]bool{}
+	renamed := s.findRenamedDirs()
+	tops := map[names.Path]bool{}
 	if len(renamed) == 0 {
 		return cargo{}
 	}
@@ -53,12 +54,14 @@ func (s *scan) findAbsentInRenamedDirs(ignored []names.Path) cargo {
 
 // dropBlockedMoves returns the moves that replace no other content. An entry that can't move blocks the one that would take its place.
 func (s *scan) dropBlockedMoves(moves []move) []move {
-	leaves, sources := map[names.Path]bool{}, map[names.Path]names.Path{}
+	leaves := map[names.Path]bool{}
+	sources := map[names.Path]names.Path{}
 	for _, g := range s.gone {
 		leaves[g.path] = g.deleted && (g.next != nil || g.was.ID == index.Dir)
 	}
 	for _, m := range moves {
-		leaves[m.from], sources[m.to] = true, m.from
+		leaves[m.from] = true
+		sources[m.to] = m.from
 	}
 	for before := -1; len(moves) != before; {
 		before = len(moves)
@@ -74,7 +77,8 @@ func (s *scan) dropBlockedMoves(moves []move) []move {
 
 // enterCarried moves entries in the index. The caller holds mu.
 func (s *scan) enterCarried(c cargo) {
-	arriving, sharesName := map[names.Path]index.Version{}, map[names.Path]bool{}
+	arriving := map[names.Path]index.Version{}
+	sharesName := map[names.Path]bool{}
 	for from := range c.sharingNames {
 		sharesName[from] = true
 	}
@@ -89,8 +93,12 @@ func (s *scan) enterCarried(c cargo) {
 	for _, m := range c.moves {
 		v := arriving[m.to]
 		gone := s.newDeletionVersion(v.ID)
-		gone.Next, gone.Mode = m.to, v.Mode
-		v.Was, v.Since, v.GivenUp, v.Cause = content.ID{}, index.Stamp{}, false, index.ByCarrying
+		gone.Next = m.to
+		gone.Mode = v.Mode
+		v.Was = content.ID{}
+		v.Since = index.Stamp{}
+		v.GivenUp = false
+		v.Cause = index.ByCarrying
 		if replaced := s.state.Get(m.to).ID; replaced != v.ID {
 			v.Was = replaced
 		}

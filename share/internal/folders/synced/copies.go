@@ -52,7 +52,8 @@ func (h *holdings) listCopies(ctx context.Context, p names.Path) (copies []messa
 			}
 		}
 	})
-	old, life := placing.Archive{Root: root, Hashes: &h.hashes}, h.store.history.LifeOf(p)
+	old := placing.Archive{Root: root, Hashes: &h.hashes}
+	life := h.store.history.LifeOf(p)
 	for at, info := range old.VersionsOf(local) {
 		c := messages.Copy{Size: info.Size(), Time: info.ModTime().UnixNano(), Mode: info.Mode() & 0o755}
 		if c.Size > quickFileBytes { // the content is checked when it is restored

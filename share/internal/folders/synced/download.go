@@ -47,7 +47,8 @@ func (u *update) cancelOutdated(wanted []names.Path) {
 
 // startDownloads starts jobs for the targets that were not renamed, and records which can't be downloaded now.
 func (u *update) startDownloads(ctx context.Context, postponed []names.Path) error {
-	d, online := u.downloads, u.exchange.listOnline()
+	online := u.exchange.listOnline()
+	d := u.downloads
 	ending := map[content.ID]bool{}
 	for _, c := range d.byPath {
 		if c.job.cancelled {
@@ -75,7 +76,8 @@ func (u *update) startDownloads(ctx context.Context, postponed []names.Path) err
 	// New changes get other jobs than earlier ones: they must not wait for those, nor interrupt them again and again. Nor must
 	// an edit wait for the many new files that have come with it.
 	type group struct{ large, earlier, edit bool }
-	groups, waiting := map[group][]*placing.Target{}, int64(0)
+	groups := map[group][]*placing.Target{}
+	waiting := int64(0)
 	var order []group // the smallest file first
 	for _, p := range postponed {
 		waiting += u.state.Get(p).Size
@@ -85,7 +87,8 @@ func (u *update) startDownloads(ctx context.Context, postponed []names.Path) err
 		if groups[g] == nil {
 			order = append(order, g)
 		}
-		groups[g], waiting = append(groups[g], t), waiting+t.Entry.Size
+		groups[g] = append(groups[g], t)
+		waiting += t.Entry.Size
 	}
 	u.board.meters.setWaiting(waiting)
 	clear(d.resumes)
@@ -116,12 +119,15 @@ const (
 // dropTooLarge takes the targets out that do not fit on the disk, even without the oldest old versions. The targets are sorted
 // by their size.
 func (u *update) dropTooLarge() {
-	free, needed, triesRoom := disk.FreeSpace(u.dir), u.board.meters.countBytesToFetch(), true
+	free := disk.FreeSpace(u.dir)
+	needed := u.board.meters.countBytesToFetch()
+	triesRoom := true
 	if free < 0 || len(u.Targets) == 0 {
 		return
 	}
 	u.Targets = slices.DeleteFunc(u.Targets, func(t *placing.Target) bool {
-		more, spare := t.Entry.Size+blockBytes, min(t.Entry.Size/10, spareMax)
+		more := t.Entry.Size + blockBytes
+		spare := min(t.Entry.Size/10, spareMax)
 		if needed+more+spare > free {
 			more -= u.CountStagedBytes(t)
 		}
@@ -145,7 +151,9 @@ func (u *update) startJob(ctx context.Context, targets []*placing.Target) error 
 	if len(targets) == 0 {
 		return nil
 	}
-	d, j, others := u.downloads, &job{paths: map[*placing.Target]names.Path{}, jobKind: jobKind{large: targets[0].IsLarge(), many: len(targets) > fewFiles}}, 0
+	d := u.downloads
+	j := &job{paths: map[*placing.Target]names.Path{}, jobKind: jobKind{large: targets[0].IsLarge(), many: len(targets) > fewFiles}}
+	others := 0
 	for other := range d.jobs {
 		if other.jobKind == j.jobKind {
 			others++
@@ -163,12 +171,15 @@ func (u *update) startJob(ctx context.Context, targets []*placing.Target) error 
 	}
 	size := int64(0)
 	for _, t := range targets {
-		j.paths[t], d.byPath[u.paths[t]], size = u.paths[t], claim{job: j, target: t}, size+t.Entry.Size
+		d.byPath[u.paths[t]] = claim{job: j, target: t}
+		j.paths[t] = u.paths[t]
+		size += t.Entry.Size
 	}
 	ctx, j.cancel = context.WithCancel(ctx)
 	j.seeding = u.syncer.Engine.Transfers.BeginSeeding(fetch.ForSync, &report.Scope{To: u.syncer.Node.ID()}, u.dir)
 	d.jobs[j] = true
-	up, how := u.updater, saving.Job{System: u.disk.system, Previous: u.pairWithRivals(targets), Seeding: j.seeding}
+	how := saving.Job{System: u.disk.system, Previous: u.pairWithRivals(targets), Seeding: j.seeding}
+	up := u.updater
 	meter, end := up.board.meters.begin(report.PhaseFetching, size, up.syncer.changed.Ring)
 	d.running.Go(func() {
 		send := func(r jobResult) {
@@ -191,7 +202,8 @@ func (u *update) pairWithRivals(targets []*placing.Target) map[content.ID]conten
 	if !targets[0].IsLarge() {
 		return nil
 	}
-	findRival, previous := u.state.ListRivals(), map[content.ID]content.ID{}
+	findRival := u.state.ListRivals()
+	previous := map[content.ID]content.ID{}
 	for _, t := range targets {
 		if id := findRival(u.paths[t]); index.IsFile(id) {
 			previous[t.Entry.ID] = id
@@ -203,7 +215,8 @@ func (u *update) pairWithRivals(targets []*placing.Target) map[content.ID]conten
 // stageTargets copies what is on this machine, also the unchanged parts of a file's earlier version, and gets the rest from the
 // devices that are online. No other peer learns about it.
 func (up *updater) stageTargets(ctx context.Context, dir *os.Root, how *saving.Job, meter *report.Meter, targets []*placing.Target, handOver func([]placing.Staged) error) ([]report.Problem, error) {
-	seeds, size := saving.SeedsForUpdate(up.dir), int64(0)
+	seeds := saving.SeedsForUpdate(up.dir)
+	size := int64(0)
 	defer seeds.Close()
 	if err := seeds.Open(); err != nil {
 		return nil, err
@@ -232,7 +245,11 @@ func (up *updater) stageTargets(ctx context.Context, dir *os.Root, how *saving.J
 			up.exchange.offerDevices(ctx, crowd, offered)
 		}
 	})
-	how.Sources, how.Meter, how.Note, how.Seeds, how.Here = crowd, meter, meter.Note, seeds, copies
+	how.Sources = crowd
+	how.Meter = meter
+	how.Note = meter.Note
+	how.Seeds = seeds
+	how.Here = copies
 	tree := saving.NewTree(how)
 	err := placing.Stage(ctx, dir, tree, targets, handOver)
 	return tree.Problems.First, err
@@ -293,14 +310,16 @@ func (u *update) placeStaged(ctx context.Context, r jobResult) (err error) {
 			continue
 		}
 		if !excludes.IsIgnoreFile(p) || !u.keepRulesIfRewritten(p, file.Path()) {
-			wanted, intents = append(wanted, file), append(intents, state.Intent{Path: p, From: file.Path()})
+			wanted = append(wanted, file)
+			intents = append(intents, state.Intent{Path: p, From: file.Path()})
 		}
 	}
 	if err := u.intend(ctx, intents); err != nil {
 		return err
 	}
 	for _, file := range wanted {
-		p, id := r.job.paths[file.Target], file.Target.Entry.ID
+		p := r.job.paths[file.Target]
+		id := file.Target.Entry.ID
 		local := u.state.FindLocalPath(p)
 		t, err := u.prepareTarget(ctx, p, local)
 		if err == nil {

@@ -101,7 +101,8 @@ func (s *scan) enterChanges(whole bool) error {
 
 // endFirstReading records that a device which has begun or joined the folder has read its files.
 func (sn *scanner) endFirstReading() error {
-	was, reads := sn.store.getRecord(), !sn.unread.readings.IsEmpty()
+	was := sn.store.getRecord()
+	reads := !sn.unread.readings.IsEmpty()
 	joining := was.Joining && reads
 	reading := was.Reading && reads && !sn.triedAll // a large file that keeps changing must not hold up the others
 	if joining == was.Joining && reading == was.Reading {
@@ -130,7 +131,8 @@ func (s *scan) markRenamedCopiesGone() {
 		arrived[e.now.ID] = arrived[e.now.ID] || (index.IsFile(e.now.ID) && e.now.ID != s.state.Here.Get(e.path).ID)
 	}
 	for _, p := range s.state.Copies() {
-		was, local := s.state.Here.Get(p), s.state.FindLocalPath(p)
+		was := s.state.Here.Get(p)
+		local := s.state.FindLocalPath(p)
 		if !arrived[was.ID] || s.joining || s.state.Get(p).ID != was.ID || slices.ContainsFunc(s.gone, func(g goneFile) bool { return g.path == p }) {
 			continue
 		}
@@ -175,7 +177,8 @@ func (s *scan) inheritNameAndMode() {
 	moved := map[likeness]goneFile{}
 	for _, g := range s.gone {
 		if index.IsFile(g.was.ID) && (g.was.Name != "" || g.was.Executable != g.was.SeemExecutable || g.was.Mode != g.was.DiskMode || !s.disk.system.HasModes()) {
-			moved[likeness{g.was.ID, ""}], moved[likeness{g.was.ID, path.Base(g.local)}] = g, g
+			moved[likeness{g.was.ID, ""}] = g
+			moved[likeness{g.was.ID, path.Base(g.local)}] = g
 		}
 	}
 	for _, e := range s.found {
@@ -194,10 +197,13 @@ func (s *scan) inheritNameAndMode() {
 // enterDueDeletions records in the index the deletions whose delay has passed. The old path of a renamed file has no delay.
 // It returns the absolute paths of all files that this device no longer has. The caller holds mu.
 func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool) (dropped []string) {
-	arrived, files, unread := map[content.ID]bool{}, map[names.Path]bool{}, placing.Awaited{}
+	arrived := map[content.ID]bool{}
+	files := map[names.Path]bool{}
+	unread := placing.Awaited{}
 	for _, e := range s.found {
 		if index.IsFile(e.now.ID) {
-			arrived[e.now.ID], files[e.path] = true, true
+			arrived[e.now.ID] = true
+			files[e.path] = true
 		} else if e.unread == readings.ErrReading && s.state.Here.Get(e.path).ID.IsZero() {
 			unread.Add(e.path, content.ID{}, "", true)
 		}
@@ -212,7 +218,8 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 			rulesAreChanging: s.holdsBack && !excludes.IsIgnoreFile(g.local),
 		})
 	}
-	waits, deleted := map[names.Path]bool{}, map[names.Path]bool{}
+	waits := map[names.Path]bool{}
+	deleted := map[names.Path]bool{}
 	s.holdings.forgetGoneRules()
 	for _, g := range s.gone {
 		dir := index.Parent(g.path)
@@ -230,9 +237,11 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 		}
 		if g.deleted && (withDir || !g.returns) {
 			v := s.newDeletionVersion(g.was.ID)
-			v.Mode, v.WithDir = s.state.Get(g.path).Mode, withDir
+			v.Mode = s.state.Get(g.path).Mode
+			v.WithDir = withDir
 			if g.next != nil {
-				v.Next, v.Intact = g.next.path, g.next.intact
+				v.Next = g.next.path
+				v.Intact = g.next.intact
 			}
 			s.state.Edit(g.path, v)
 			deleted[g.path] = true
@@ -265,7 +274,9 @@ func (at *site) newDeletionVersion(was content.ID) index.Version {
 // enterFound enters a file or directory whose content or mode has changed. inIndex returns the contents that the index wants.
 // The caller holds mu.
 func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
-	was, now, wanted := s.state.Here.Get(e.path), e.now, s.state.Get(e.path)
+	was := s.state.Here.Get(e.path)
+	wanted := s.state.Get(e.path)
+	now := e.now
 	if now.ID.IsZero() {
 		s.enterModeOfUnread(e)
 		return

@@ -106,8 +106,10 @@ type delivery struct {
 
 // takeNews empties the inbox, and reports whether missing files should be tried again. The caller holds mu.
 func (x *exchange) takeNews() (inbox []delivery, retry bool) {
-	inbox, retry = x.inbox, x.retry
-	x.inbox, x.retry = nil, false
+	inbox = x.inbox
+	retry = x.retry
+	x.inbox = nil
+	x.retry = false
 	return inbox, retry
 }
 
@@ -140,7 +142,8 @@ func (x *exchange) restartPulls() {
 	x.store.withLock(func() {
 		for _, d := range x.devices {
 			if d.hangUp != nil && d.asksFor != x.store.state {
-				d.expected, hangUps = true, append(hangUps, d.hangUp)
+				d.expected = true
+				hangUps = append(hangUps, d.hangUp)
 			}
 		}
 	})
@@ -202,7 +205,8 @@ func (x *exchange) nameAuthor(by string) (name string) {
 	namesakes := 0
 	for p, m := range x.members.ByPeer {
 		if m.Name == by {
-			name, namesakes = x.nameDevice(p), namesakes+1
+			name = x.nameDevice(p)
+			namesakes++
 		}
 	}
 	if namesakes != 1 {

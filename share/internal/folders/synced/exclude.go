@@ -31,7 +31,8 @@ func checkStignores(dir string, mayJoin bool) error {
 // changePatterns replaces the patterns of this device, unless exclude is empty. The pattern "" stands for none. The loop is
 // stopped meanwhile, so that no step sees both lists. The caller holds Syncer.editing.
 func (f *folder) changePatterns(exclude []string) error {
-	former, texts := f.store.getRecord().Exclude, excludes.WithoutEmpty(exclude)
+	former := f.store.getRecord().Exclude
+	texts := excludes.WithoutEmpty(exclude)
 	if len(exclude) == 0 || slices.Equal(texts, former) {
 		return nil
 	}

@@ -34,7 +34,8 @@ type site struct {
 
 // assembleFolder returns a folder without a record and without devices.
 func assembleFolder(at site) *folder {
-	at.wake, at.growing = make(chan struct{}, 1), new(inuse.GrowingFiles)
+	at.wake = make(chan struct{}, 1)
+	at.growing = new(inuse.GrowingFiles)
 	f := &folder{site: at, store: &store{site: at}, tasks: make(chan *task)}
 	f.board = &board{site: at, store: f.store, status: report.Synced{State: report.FollowUpdating}}
 	f.holdings = &holdings{site: at, store: f.store, inOld: map[content.ID]string{}, disclaimed: map[names.Path]int{},

@@ -59,7 +59,9 @@ func (h Handle) VerifyHere(ctx context.Context, files Files) Files {
 // records go first, so that a crash leaves files that the next scan finds again, and nothing that looks like a deletion. confirm is
 // called with each file when it has left its path; after an error, the file stays.
 func (e Editor) Discard(ctx context.Context, paths []names.Path, confirm func(names.Path) error) (failures map[names.Path]error, err error) {
-	u, records, locals := e.u, map[names.Path]state.LocalFile{}, map[names.Path]string{}
+	u := e.u
+	records := map[names.Path]state.LocalFile{}
+	locals := map[names.Path]string{}
 	if err := u.Open(); err != nil {
 		return nil, err
 	}

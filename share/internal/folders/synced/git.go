@@ -24,7 +24,9 @@ const refreshMax = 100 * time.Millisecond
 // replaces them.
 func (st *store) readUnknownGitIndexes(root *os.Root) {
 	for p := range st.state.GitIndexes {
-		if here, v := st.state.Here.Get(p), st.state.Get(p); here.Git.Staged == 0 && index.IsFile(here.ID) {
+		here := st.state.Here.Get(p)
+		v := st.state.Get(p)
+		if here.Git.Staged == 0 && index.IsFile(here.ID) {
 			if staged, err := gitfile.DigestIndexFile(root, st.state.FindLocalPath(p), here.Identity); err == nil {
 				here.Git = (state.GitWork{Staged: staged, Time: here.Identity.Mtime})
 				if v.ID == here.ID {
@@ -64,7 +66,8 @@ func (s *scan) examineGitFiles() {
 			e.now.Git = was.Git
 		case staged == was.Git.Before && e.now.Identity.Mtime < was.Identity.Ctime+int64(refreshMax):
 			// A refresh that was under way has overwritten the index that had just arrived. It is no edit, so that one is fetched again.
-			was.ID, was.Identity = e.now.ID, e.now.Identity
+			was.ID = e.now.ID
+			was.Identity = e.now.Identity
 			s.store.setLocalFile(e.path, was)
 		case was.Git.Staged != 0:
 			e.now.Git.Time = max(e.now.Identity.Mtime, was.Git.Time+1) // the clock of the device before may be fast

@@ -201,7 +201,8 @@ func (lg *lossGuard) wasEmptiedDuringDownload(facts scanFacts) bool {
 	if len(lg.added) == 0 {
 		return false
 	}
-	earlier, lost := lg.store.state.Counted, facts.doubts.countLost()
+	earlier := lg.store.state.Counted
+	lost := facts.doubts.countLost()
 	for p := range lg.added {
 		if state.CountsAsLossIfGone(p, lg.store.state.Here.Get(p)) {
 			earlier--
@@ -290,7 +291,8 @@ func (lg *lossGuard) trackPendingDeletions(vanished map[names.Path]bool, delay t
 	maps.DeleteFunc(lg.since, func(p names.Path, _ time.Time) bool { return !vanished[p] })
 	for p := range vanished {
 		if _, known := lg.since[p]; !known {
-			lg.since[p], lg.last = now, now
+			lg.since[p] = now
+			lg.last = now
 		}
 	}
 	return func(p names.Path) bool {
@@ -336,7 +338,8 @@ func (lg *lossGuard) noteDownloaded(p names.Path) {
 		lg.added = map[names.Path]bool{}
 		lg.store.saveAddedSince(lg.store.state.Here.Get(p).Identity.Ctime)
 	}
-	lg.added[p], lg.taken = true, false
+	lg.added[p] = true
+	lg.taken = false
 }
 
 func (lg *lossGuard) noteDownloadedBeforeCrash(p names.Path) {

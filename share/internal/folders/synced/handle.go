@@ -152,7 +152,8 @@ func (l *loop) beginTask(t *task) {
 
 func (l *loop) runTask(root *os.Root) {
 	if t := l.task; t != nil && t.run != nil && !t.ran {
-		t.ran, t.err = true, l.guard.findQuestion()
+		t.ran = true
+		t.err = l.guard.findQuestion()
 		if t.err == nil {
 			t.err = t.run(Editor{l.store.state, l.updater.newUpdate(root)})
 		}

@@ -25,7 +25,8 @@ func (l *loop) hideExcluded(root *os.Root) {
 	for _, r := range l.store.getRecord().RenamedTwice {
 		listed = append(listed, r.To[:]...)
 	}
-	rules, hidden := l.disk.newRules(root, func(report.Problem) {}), map[names.Path]bool{}
+	rules := l.disk.newRules(root, func(report.Problem) {})
+	hidden := map[names.Path]bool{}
 	for _, p := range listed {
 		excluded, _ := rules.Excludes(s.FindLocalPath(p), s.Get(p).ID == index.Dir) // the scan reports the error
 		if excluded {

@@ -40,7 +40,8 @@ func (h *holdings) selectPresent(ids []content.ID) (present, withheld []content.
 	if len(ids) == 0 {
 		return nil, nil
 	}
-	isPresent, isHidden := map[content.ID]bool{}, map[content.ID]bool{}
+	isPresent := map[content.ID]bool{}
+	isHidden := map[content.ID]bool{}
 	for _, id := range ids {
 		isPresent[id] = h.inOld[id] != ""
 		isHidden[id] = h.hiddenOld[id]
@@ -180,7 +181,8 @@ func (h *holdings) verifyFiles(ctx context.Context, files Files) Files {
 		return nil
 	}
 	defer root.Close()
-	locals, verified := map[names.Path]string{}, Files{}
+	locals := map[names.Path]string{}
+	verified := Files{}
 	var exclude []disk.Pattern
 	h.store.withLock(func() {
 		exclude = h.store.exclude

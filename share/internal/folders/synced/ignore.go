@@ -35,7 +35,8 @@ type localDisk struct {
 // newRules returns all rules that apply on this device. Only the loop calls it.
 func (ld *localDisk) newRules(root *os.Root, problem func(report.Problem)) *disk.Rules {
 	rules := disk.NewRules(root, ld.system, ld.store.exclude, problem)
-	rules.Original, rules.Names = findOriginal, &ld.dirNames
+	rules.Original = findOriginal
+	rules.Names = &ld.dirNames
 	rules.Foreign = ld.loadStignores
 	return rules
 }
@@ -46,7 +47,8 @@ func (st *store) peekRules(root *os.Root, system disk.System) *disk.Rules {
 	st.withLock(func() { patterns = st.exclude })
 	ld := &localDisk{site: st.site, store: st, system: system, stignores: map[string]parsedStignore{}}
 	rules := disk.NewRules(root, ld.system, patterns, func(report.Problem) {})
-	rules.Original, rules.Foreign = findOriginal, ld.peekStignores
+	rules.Original = findOriginal
+	rules.Foreign = ld.peekStignores
 	return rules
 }
 
@@ -71,7 +73,8 @@ func (u *update) isIncluded(p names.Path, id content.ID) bool {
 // or whether another one is still to arrive.
 func (s *scan) isIgnoreFileChanging(in *os.Root, dir names.Path) bool {
 	return slices.ContainsFunc(s.state.IgnoreFiles[dir], func(p names.Path) bool {
-		was, wanted := s.state.Here.Get(p), s.state.Get(p).ID
+		was := s.state.Here.Get(p)
+		wanted := s.state.Get(p).ID
 		if wanted.IsZero() {
 			return false
 		}

@@ -47,7 +47,8 @@ func (ld *localDisk) wereIncludesEdited(at string, before, now stignore.Included
 		}
 		local := path.Join(at, name)
 		p := s.ParseLocalPath(local)
-		v, here := s.Get(p), s.Here.Get(p)
+		v := s.Get(p)
+		here := s.Here.Get(p)
 		onDisk, err := disk.Identify(ld.makeAbsolute(local))
 		change := includeChange{
 			isMissing:   err != nil || mtime == 0,
@@ -69,7 +70,8 @@ func (ld *localDisk) wereIncludesEdited(at string, before, now stignore.Included
 func chooseKeptPatterns(former [][]string, before, now []string, isEdit bool) (kept [][]string) {
 	findRest := stignore.Without
 	if !isEdit {
-		former, findRest = appendList(former, before), stignore.FindEnded
+		former = appendList(former, before)
+		findRest = stignore.FindEnded
 	}
 	for _, lines := range former {
 		kept = appendList(kept, findRest(lines, now))

@@ -78,11 +78,13 @@ func (s *scan) findDamagedSuccessors() {
 	if len(s.gone) == 0 {
 		return
 	}
-	vanished, arrived := map[content.ID]bool{}, map[content.ID]bool{}
+	vanished := map[content.ID]bool{}
+	arrived := map[content.ID]bool{}
 	for _, g := range s.gone {
 		vanished[g.was.ID] = true
 	}
-	newcomers, found := placing.Newcomers{}, map[*placing.Target]*foundFile{}
+	newcomers := placing.Newcomers{}
+	found := map[*placing.Target]*foundFile{}
 	for _, e := range s.found {
 		arrived[e.now.ID] = true
 		if index.IsFile(e.now.ID) && !vanished[e.now.ID] && s.state.Here.Get(e.path).ID.IsZero() {
@@ -124,7 +126,8 @@ func (u *update) keepIfMovedWithDamage(p names.Path, s *placing.Source) {
 	deletion := u.state.Get(p)
 	v := deletion
 	for i := 0; v.Next != "" && i < renamesMax; i++ {
-		p, v = v.Next, u.state.Get(v.Next)
+		p = v.Next
+		v = u.state.Get(v.Next)
 	}
 	if !index.IsFile(v.ID) || deletion.Next == "" {
 		return

@@ -76,7 +76,9 @@ func (u *update) completeRename(m move) {
 }
 
 func (u *update) completePlacing(ctx context.Context, p names.Path, from string) {
-	v, was, local := u.state.Get(p), u.state.Here.Get(p), u.state.FindLocalPath(p)
+	v := u.state.Get(p)
+	was := u.state.Here.Get(p)
+	local := u.state.FindLocalPath(p)
 	if !index.IsFile(v.ID) || v.ID == was.ID {
 		return
 	}

@@ -129,7 +129,8 @@ func (s *Syncer) beginFolder(dir string, exclude []string) error {
 }
 
 func (s *Syncer) createFolder(id string, r state.Record) error {
-	r.AlsoSyncedBy, r.Exclude = excludes.FindOtherSyncProgram(r.Dir), excludes.WithoutEmpty(r.Exclude)
+	r.AlsoSyncedBy = excludes.FindOtherSyncProgram(r.Dir)
+	r.Exclude = excludes.WithoutEmpty(r.Exclude)
 	f, err := s.newFolder(id, r)
 	if err == nil {
 		err = os.MkdirAll(s.Dir, 0o700)
@@ -191,9 +192,12 @@ func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, e
 	case moves && !f.hasLeftFor(dir):
 		return "", newRefusal("sync.twice", "this device syncs that folder already, as %s; to have it elsewhere, move it there, and run p2pshare sync with its new path", names.Escape(f.dir))
 	case moves:
-		known, err = f.exchange.getMembers(), cmp.Or(s.CheckNew(dir, exclude), f.checkSamePatterns(exclude))
+		known = f.exchange.getMembers()
+		err = cmp.Or(s.CheckNew(dir, exclude), f.checkSamePatterns(exclude))
 	case f != nil:
-		dir, known, err = f.dir, f.exchange.getMembers(), f.changePatterns(exclude)
+		known = f.exchange.getMembers()
+		err = f.changePatterns(exclude)
+		dir = f.dir
 	case dir == "":
 		name, _ := disk.SystemOf("windows").Name(o.Sync.Name)
 		dir = filepath.Join(parent, download.VisibleName(name))

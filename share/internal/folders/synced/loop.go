@@ -138,7 +138,8 @@ func (l *loop) updateOnce(ctx context.Context) (err error) {
 	}
 	if err != nil {
 		l.schedule.scanAll()
-		l.served.verified, l.disk.modes = false, placing.DiskModes{}
+		l.served.verified = false
+		l.disk.modes = placing.DiskModes{}
 		l.updater.downloads.stop()
 		return err
 	}
@@ -239,7 +240,8 @@ func (l *loop) loadStateIfNeeded(root *os.Root) error {
 func (l *loop) replaceState(loaded *state.Folder) (err error) {
 	l.schedule.scanAll()
 	l.schedule.applyNow()
-	l.served.verified, l.scanner.compared = false, false
+	l.served.verified = false
+	l.scanner.compared = false
 	l.board.kept.NoteAdded()  // they may have been counted while the disk was away
 	defer l.board.news.Ring() // the streams end, because their devices believe that this one knows other stamps
 	defer l.exchange.restartPulls()
@@ -286,7 +288,8 @@ func (l *loop) expireOld(root *os.Root) {
 	} else if ran < min(tidyEvery, l.syncer.KeepOld) {
 		return
 	}
-	l.tidied, l.old.changed = time.Now(), true
+	l.tidied = time.Now()
+	l.old.changed = true
 	err := l.old.open(root).Expire(time.Now(), ran, l.syncer.KeepOld)
 	if err = errors.Join(err, l.store.history.Expire(l.old.record.Clock, l.syncer.KeepOld)); err != nil {
 		l.syncer.Log.Warn("deleting old versions failed", "dir", l.dir, "err", err)

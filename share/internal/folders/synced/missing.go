@@ -65,7 +65,9 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 			if id, isLost := lost[p]; isLost && u.state.Get(p).ID == id {
 				u.syncer.Log.Warn("no device can send this version any more", "dir", u.dir, "path", p, "id", id)
 				v := u.store.newVersionFromLocalFile(p)
-				v.GivenUp, v.Time, v.Cause = true, u.newDeletionVersion(id).Time, u.state.Get(p).Cause
+				v.GivenUp = true
+				v.Time = u.newDeletionVersion(id).Time
+				v.Cause = u.state.Get(p).Cause
 				v.Withheld = slices.Contains(withheld, id)
 				u.state.Enter(p, v)
 				if isFailedUndo(v) {
@@ -100,7 +102,8 @@ func (u *update) findLostVersions(ctx context.Context, paths []names.Path) (map[
 // if an undo was to replace a file that has not arrived here. A device with that file must then give up, because this one would replace it by
 // an outdated version.
 func (st *store) findVersionToKeep(p names.Path) content.ID {
-	v, here := st.state.Get(p), st.state.Here.Get(p)
+	v := st.state.Get(p)
+	here := st.state.Here.Get(p)
 	isBehind := index.IsFile(here.ID) && index.IsFile(v.Was) && here.ID != v.Was
 	if v.Cause == index.ByUndo && isBehind {
 		return v.Was
@@ -111,11 +114,14 @@ func (st *store) findVersionToKeep(p names.Path) content.ID {
 // newVersionFromLocalFile returns the file at p on this disk, or its absence, as the version that replaces the
 // one in the index.
 func (st *store) newVersionFromLocalFile(p names.Path) index.Version {
-	wanted, here := st.state.Get(p), st.state.Here.Get(p)
+	wanted := st.state.Get(p)
+	here := st.state.Here.Get(p)
 	v := st.newDeletionVersion(wanted.ID)
 	v.Mode = wanted.Mode
 	if index.IsFile(here.ID) {
-		v.ID, v.Size, v.Mode = here.ID, here.Identity.Size, modes.SetExecutable(cmp.Or(here.Mode, wanted.Mode, 0o644), here.Executable)
+		v.ID = here.ID
+		v.Size = here.Identity.Size
+		v.Mode = modes.SetExecutable(cmp.Or(here.Mode, wanted.Mode, 0o644), here.Executable)
 		if (disk.Attrs{Mtime: here.Identity.Mtime}).Fits() {
 			v.Time = here.Identity.Mtime
 		}
@@ -143,12 +149,14 @@ func listUnseenLosses(s *state.Folder, seenUntil int64) Files {
 // reclaimGivenUp enters the files again that other devices have given up while this one, or its disk, was away. If somebody
 // has edited such a file since, that is a conflict. Hidden files wait for the end of their rule. The caller holds mu.
 func (st *store) reclaimGivenUp(versions iter.Seq2[names.Path, index.Version]) {
-	displaced, keepFiles := sync.OnceValue(st.state.FindDisplacedFiles), sync.OnceFunc(st.keepFilesOfFailedUndo)
+	displaced := sync.OnceValue(st.state.FindDisplacedFiles)
+	keepFiles := sync.OnceFunc(st.keepFilesOfFailedUndo)
 	for p := range versions {
 		if st.state.IsHidden(p) {
 			continue
 		}
-		v, at := st.state.Get(p), p
+		v := st.state.Get(p)
+		at := p
 		id := v.FindGivenUp()
 		if st.state.Here.Get(p).ID != id && v.GivenUp {
 			at = displaced()[id]
@@ -173,10 +181,14 @@ func (st *store) reclaimGivenUp(versions iter.Seq2[names.Path, index.Version]) {
 // keepPredecessor enters the file at p again if a device that had none there has given up the version which was to replace it. Nobody
 // has deleted the file. The caller holds mu.
 func (st *store) keepPredecessor(p names.Path) {
-	v, dir := st.state.Get(p), index.Parent(p)
+	v := st.state.Get(p)
+	dir := index.Parent(p)
 	if v.GivenUp && v.ID.IsZero() && index.IsFile(st.state.Here.Get(p).ID) && (dir == "." || st.state.Get(dir).ID == index.Dir) {
 		own := st.newVersionFromLocalFile(p)
-		own.Was, own.GivenUp, own.Time, own.Cause = v.Was, true, v.Time, v.Cause
+		own.Was = v.Was
+		own.GivenUp = true
+		own.Time = v.Time
+		own.Cause = v.Cause
 		own.Withheld = v.Withheld
 		st.state.Enter(p, own)
 	}
@@ -211,7 +223,8 @@ func (u *update) restoreOldVersions(ctx context.Context) error {
 // askWhichAreLost returns those of the contents that no device can send, and those that a device withholds. It returns none unless
 // all devices are online, have looked at their disks, and know exactly what this one knows.
 func (u *update) askWhichAreLost(ctx context.Context, ids []content.ID) (lost, withheld []content.ID) {
-	before, online := u.exchange.getMembers(), u.exchange.listOnline()
+	before := u.exchange.getMembers()
+	online := u.exchange.listOnline()
 	if len(online) != len(before.ByPeer)-1 {
 		return nil, nil
 	}

@@ -20,7 +20,9 @@ import (
 
 // recordModes sets the modes in the new record of an entry, and returns the mode that the index gets.
 func (s *scan) recordModes(e *foundFile, now *state.LocalFile) fs.FileMode {
-	was, wanted, isDir := cmp.Or(e.inherited, s.state.Here.Get(e.path)), s.state.Get(e.path), e.info.IsDir()
+	was := cmp.Or(e.inherited, s.state.Here.Get(e.path))
+	wanted := s.state.Get(e.path)
+	isDir := e.info.IsDir()
 	if was.ID.IsZero() || isDir != (was.ID == index.Dir) {
 		was = state.LocalFile{}
 	}
@@ -50,7 +52,9 @@ func (s *scan) enterModeOfUnread(e *foundFile) {
 
 // enterFolderMode enters a change of the mode of the folder itself. The caller holds mu.
 func (s *scan) enterFolderMode() {
-	was, wanted, now := s.state.Here.Get(state.FolderEntry), s.state.Get(state.FolderEntry), disk.IdentityOf(s.rootInfo)
+	was := s.state.Here.Get(state.FolderEntry)
+	wanted := s.state.Get(state.FolderEntry)
+	now := disk.IdentityOf(s.rootInfo)
 	if was.Identity.Ino != now.Ino || s.guard.answering != "" { // the folder may have been made again
 		was = state.LocalFile{}
 	}
@@ -73,7 +77,9 @@ func (s *scan) enterFolderMode() {
 
 // carryTakenRights repeats at the new path of an entry a chmod that the device which has renamed it did not know of.
 func (u *update) carryTakenRights(m move) {
-	deletion, was, v := u.state.Get(m.from), u.state.Here.Get(m.from), u.state.Get(m.to)
+	deletion := u.state.Get(m.from)
+	was := u.state.Here.Get(m.from)
+	v := u.state.Get(m.to)
 	if !deletion.ID.IsZero() || was.Mode == 0 || v.Mode == 0 {
 		return
 	}
@@ -87,7 +93,8 @@ func (u *update) carryTakenRights(m move) {
 // keepRestoredDirClosed repeats a chmod of a directory that another device had deleted. A new entry has brought the directory back
 // with the mode that it had before.
 func (u *update) keepRestoredDirClosed(p names.Path) {
-	v, was := u.state.Get(p), u.state.Here.Get(p)
+	v := u.state.Get(p)
+	was := u.state.Here.Get(p)
 	if restored := v.ID == index.Dir && v.Was != index.Dir && v.By == ""; restored && was.Mode != 0 && u.disk.system.HasModes() {
 		u.store.changeState(func() { u.state.ChangeMode(p, v.Mode&(was.Mode|0o700)) })
 	}
@@ -122,7 +129,8 @@ func (u *update) hasOtherMode(v index.Version, was state.LocalFile) bool {
 // may have edited the file while its mode was changed.
 func (u *update) changeMode(p names.Path, local string) error {
 	u.keepRestoredDirClosed(p)
-	v, now := u.state.Get(p), u.state.Here.Get(p)
+	v := u.state.Get(p)
+	now := u.state.Here.Get(p)
 	info, err := u.Root.Lstat(local)
 	if err != nil || info.IsDir() != (v.ID == index.Dir) || (!info.IsDir() && !info.Mode().IsRegular()) || now.DiskMode != modes.OnDisk(info) {
 		return problems.ErrUnscanned
@@ -152,15 +160,18 @@ type modeDisk struct {
 // followChmod returns the mode that the index gets for an entry, and the new value of state.LocalFile.Mode. They differ while the
 // mode of another device is not on the disk yet. wanted is zero unless it is of the same kind as the entry, and so is was.
 func (d modeDisk) followChmod(info fs.FileInfo, was state.LocalFile, wanted index.Version) (entered, agreed fs.FileMode) {
-	now, isDir := modes.OnDisk(info), info.IsDir()
+	now := modes.OnDisk(info)
+	isDir := info.IsDir()
 	if !d.hasModes {
 		mode := cmp.Or(wanted.Mode, was.Mode, 0o755)
 		return mode, mode
 	}
 	if was.DiskMode != 0 {
-		taken, given := modes.WithRightToRun(was.DiskMode&^now, isDir)&^now, now&^was.DiskMode
+		taken := modes.WithRightToRun(was.DiskMode&^now, isDir) &^ now
+		given := now &^ was.DiskMode
 		if taken|given != 0 && d.probe.Probe(d.root).Fixed { // the disk was mounted with other options
-			taken, given = 0, 0
+			taken = 0
+			given = 0
 		}
 		agreed = was.Mode&^taken | given
 		if wanted.ID.IsZero() {

@@ -50,9 +50,11 @@ func (s *Syncer) moveFolder(f *folder, dir string) (*folder, error) {
 	before := f.store.getRecord()
 	f.board.news.Ring() // ends the streams of the other devices
 	r := before
-	r.Dir, r.Asked = dir, false
+	r.Dir = dir
+	r.Asked = false
 	if state.ReadFolderID(dir) != f.id {
-		r.Joining, r.AddedSince = true, 0
+		r.Joining = true
+		r.AddedSince = 0
 		s.removeJournalInHome(f.id) // it describes other files
 	}
 	if err := s.createFolder(f.id, r); err != nil {

@@ -57,7 +57,8 @@ func (o *oldVersions) listWanted() placing.Contents {
 func (o *oldVersions) noteIfRemoved(root *os.Root) {
 	if _, err := root.Lstat(disk.OldDir); len(o.record.Old) > 0 && errors.Is(err, fs.ErrNotExist) {
 		o.store.saveOldRemoved(time.Now().UTC())
-		o.missesJournal, o.changed = true, true
+		o.missesJournal = true
+		o.changed = true
 	}
 }
 
@@ -84,7 +85,8 @@ func (o *oldVersions) findAndShare(ctx context.Context, root *os.Root, missing p
 	if len(missing) == 0 {
 		return nil
 	}
-	archive, withheld := o.open(root), map[content.ID]bool{}
+	archive := o.open(root)
+	withheld := map[content.ID]bool{}
 	archive.Withholds = func(at string, id content.ID) bool {
 		withheld[id] = o.holdings.withholds(at)
 		return withheld[id]

@@ -70,16 +70,19 @@ func (p *workProgress) setWaiting(bytes int64) {
 func (p *workProgress) reset() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.fetched, p.waiting = 0, 0
+	p.fetched = 0
+	p.waiting = 0
 }
 
 // sum returns the progress of all jobs together.
 func (p *workProgress) sum() (done, total int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	done, total = p.fetched, p.fetched+p.waiting
+	done = p.fetched
+	total = p.fetched + p.waiting
 	for _, job := range p.running {
-		done, total = done+job.Done, total+job.Total
+		done += job.Done
+		total += job.Total
 	}
 	return done, total
 }

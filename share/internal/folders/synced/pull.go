@@ -66,7 +66,8 @@ func (x *exchange) keepPullingAll(ctx context.Context) {
 }
 
 func (x *exchange) keepPulling(ctx context.Context, p peer.ID, d *device) {
-	n, begun := x.syncer.Node, new(state.BegunNews)
+	n := x.syncer.Node
+	begun := new(state.BegunNews)
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: redialMin, Max: redialMax, Jitter: true}, n.Moved, n.NextMeeting, d.appeared.Next) {
 		changes := len(x.getMembers().Changes)
 		if time.Since(begun.Added) > partsFor {
@@ -86,15 +87,19 @@ func (x *exchange) keepPulling(ctx context.Context, p peer.ID, d *device) {
 			mayBeLoading := errors.Is(err, messages.ErrBusy) && attempt.Number < 10 // one of the two devices may still be loading its state
 			readySoon := d.reading || isJoining || mayBeLoading
 			if d.online || readySoon {
-				attempt.Pause, attempt.Next = redialMin, redialMin
+				attempt.Pause = redialMin
+				attempt.Next = redialMin
 			}
 			if d.online && d.isFresh() {
 				d.Seen = time.Now().UTC()
 			}
 			d.paused = d.paused && errors.Is(err, messages.ErrBusy)
-			d.online, d.tried, d.expected = false, !readySoon, d.expected && readySoon
+			d.online = false
+			d.tried = !readySoon
+			d.expected = d.expected && readySoon
 			if removed, ok := errors.AsType[messages.RemovedError](err); ok {
-				d.refusal, d.ending = messages.ErrRemoved, removed.Ending
+				d.refusal = messages.ErrRemoved
+				d.ending = removed.Ending
 			} else if slices.ContainsFunc(lastingErrors, func(lasting error) bool { return errors.Is(err, lasting) }) {
 				d.refusal = err
 			}
@@ -117,7 +122,11 @@ func (x *exchange) pullFrom(ctx context.Context, p peer.ID, d *device, begun *st
 	}
 	defer closeConn()
 	x.store.withLock(func() { d.answers = true })
-	defer x.store.withLock(func() { d.answers, d.hangUp, d.asksFor = false, nil, nil })
+	defer x.store.withLock(func() {
+		d.answers = false
+		d.hangUp = nil
+		d.asksFor = nil
+	})
 	x.wakeUp()
 	var checking sync.WaitGroup
 	defer checking.Wait()
@@ -133,8 +142,10 @@ func (x *exchange) pullFrom(ctx context.Context, p peer.ID, d *device, begun *st
 				asked = x.store.state
 			}
 			if asked != nil && asked == x.store.state {
-				d.hangUp, d.asksFor = closeConn, asked
-				own, digest = index.News{Known: maps.Clone(asked.Known)}, asked.Digest
+				d.hangUp = closeConn
+				d.asksFor = asked
+				own = index.News{Known: maps.Clone(asked.Known)}
+				digest = asked.Digest
 			}
 			if begun.State != asked || !slices.Contains(d.Can, members.CanParts) {
 				*begun = state.BegunNews{State: asked}
@@ -195,10 +206,17 @@ func (x *exchange) deliverNews(d *device, c *messages.Conn, answer messages.Mess
 	if !d.online || !d.isFresh() {
 		apartSince = d.Seen
 	}
-	d.online, d.refusal, d.conn, d.Seen = true, nil, c.Conn().ID(), time.Now().UTC()
-	d.reading, d.pulledAt = false, time.Now()
-	d.known, d.behind = answer.IndexNews.Known, answer.Behind
-	d.waits, d.asks, d.expected = answer.Waits, answer.Asks, false
+	d.conn = c.Conn().ID()
+	d.online = true
+	d.refusal = nil
+	d.Seen = time.Now().UTC()
+	d.reading = false
+	d.pulledAt = time.Now()
+	d.known = answer.IndexNews.Known
+	d.behind = answer.Behind
+	d.waits = answer.Waits
+	d.asks = answer.Asks
+	d.expected = false
 	d.excludes = answer.Excludes || d.lacks(members.CanVerify)
 	if d.Partial != answer.Partial {
 		d.Partial = answer.Partial
@@ -206,11 +224,13 @@ func (x *exchange) deliverNews(d *device, c *messages.Conn, answer messages.Mess
 	}
 	if answer.Complete || !asked.Known.Covers(answer.IndexNews.Known) {
 		merged = make(chan struct{})
-		x.inbox, d.merged = append(x.inbox, delivery{answer.IndexNews, asked, merged, apartSince}), merged
+		x.inbox = append(x.inbox, delivery{answer.IndexNews, asked, merged, apartSince})
+		d.merged = merged
 	} else if !changed {
 		return nil
 	}
-	x.heard, x.retry = x.heard || (merged == nil && asked == x.store.state), true
+	x.heard = x.heard || (merged == nil && asked == x.store.state)
+	x.retry = true
 	x.newsArrived.Ring()
 	x.wakeUp()
 	return merged

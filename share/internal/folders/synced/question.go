@@ -69,9 +69,11 @@ func (s *scan) isBeingSaved(e *foundFile) bool {
 func (s *scan) findDoubts() (all doubts, outdated int64) {
 	type likeness struct{ size, mtime int64 }
 	all = doubts{}
-	arrived, leftByMove := map[likeness]int{}, map[names.Path]bool{}
+	arrived := map[likeness]int{}
+	leftByMove := map[names.Path]bool{}
 	for _, e := range s.found {
-		was, now := s.state.Here.Get(e.path), likeness{e.info.Size(), e.info.ModTime().UnixNano()}
+		was := s.state.Here.Get(e.path)
+		now := likeness{e.info.Size(), e.info.ModTime().UnixNano()}
 		if now != (likeness{was.Identity.Size, was.Identity.Mtime}) {
 			arrived[now]++
 		}

@@ -24,12 +24,16 @@ func (s *scan) hashAndShareFound() error {
 	waiting := map[string]bool{}
 	for i, e := range s.found {
 		if e.info.IsDir() {
-			e.now.ID, e.now.Identity = index.Dir, s.identifyDir(e.local, e.info)
+			e.now.Identity = s.identifyDir(e.local, e.info)
+			e.now.ID = index.Dir
 		} else if file, err := s.lookUpOrHashFile(e, moved); err != nil {
-			e.unread, waiting[e.local] = err, err == readings.ErrReading
+			e.unread = err
+			waiting[e.local] = err == readings.ErrReading
 			s.reportProblem(e.local, err)
 		} else {
-			e.now.ID, e.now.Identity, batch = file.Record.ID, file.Record.Identity, append(batch, file)
+			e.now.ID = file.Record.ID
+			e.now.Identity = file.Record.Identity
+			batch = append(batch, file)
 		}
 		if len(batch) == placing.GroupMax || i == len(s.found)-1 || e.now.Identity.Size > disk.ReadWholeMax {
 			if err := s.served.shareFiles(s.ctx, batch); err != nil {
@@ -85,7 +89,8 @@ func (s *scan) lookUpOrHashFile(e *foundFile, moved map[disk.Identity]content.ID
 	if err != nil {
 		return file, err
 	}
-	s.read.files, s.read.bytes = s.read.files+1, s.read.bytes+now.Size
+	s.read.files++
+	s.read.bytes += now.Size
 	if file.Record.ID != s.state.Here.Get(e.path).ID && inuse.IsRecent(now) {
 		s.read.recent = append(s.read.recent, e.local)
 	}

@@ -135,13 +135,15 @@ func (sn *scanner) readNextGroup(ctx context.Context, root *os.Root, files []*re
 		reader := sn.newReader(root)
 		defer reader.Close()
 		for one := range next {
-			file, err := catalog.HashedFile{}, ctx.Err()
+			file := catalog.HashedFile{}
+			err := ctx.Err()
 			if !sn.unread.readings.Has(one.Local) {
 				err = report.ErrModified
 			} else if err == nil {
 				file, err = reader.HashFile(ctx, one.Local, func(n int) { meter.Add(int64(n)) })
 			}
-			one.Hashed, one.Err = &file, err
+			one.Hashed = &file
+			one.Err = err
 		}
 	})
 }

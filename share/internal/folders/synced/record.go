@@ -52,7 +52,8 @@ func (st *store) noteCounts() {
 	r.V = state.RecordVersion
 	if st.state != nil {
 		r.Files, r.Size = st.state.CountShown()
-		r.AwayFiles, r.AwaySize = st.state.AwayFiles, st.state.AwaySize
+		r.AwayFiles = st.state.AwayFiles
+		r.AwaySize = st.state.AwaySize
 	}
 }
 
@@ -112,7 +113,8 @@ func withEntry[V any](former map[string]V, key string, value V, exists bool) map
 func (st *store) savePause(paused bool, until time.Time) error {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	st.record.Paused, st.record.PausedUntil = paused, until
+	st.record.Paused = paused
+	st.record.PausedUntil = until
 	return st.saveRecord()
 }
 
@@ -137,7 +139,8 @@ func (st *store) saveRejoining() error {
 func (st *store) saveFirstReading(joining, reading bool) error {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	st.record.Joining, st.record.Reading = joining, reading
+	st.record.Joining = joining
+	st.record.Reading = reading
 	return st.saveRecord()
 }
 
@@ -209,7 +212,8 @@ func (st *store) saveDoubleRenames(found []report.DoubleRename) {
 // saveLossesSeen stores that the user knows of the vanished old versions, of the double renames, and of the versions that were given up
 // until lostAt. The caller holds mu.
 func (st *store) saveLossesSeen(lostAt int64) error {
-	st.record.OldRemoved, st.record.RenamedTwice = time.Time{}, nil
+	st.record.OldRemoved = time.Time{}
+	st.record.RenamedTwice = nil
 	st.record.LostSeen = max(st.record.LostSeen, lostAt)
 	return st.saveRecord()
 }

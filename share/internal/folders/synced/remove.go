@@ -24,7 +24,9 @@ func (u *update) splitRemovals(gone, wanted []names.Path) (first, last []names.P
 	if len(gone) == 0 {
 		return nil, nil
 	}
-	contents, keys, inTheWay := map[content.ID]bool{}, map[string]bool{}, map[names.Path]bool{}
+	contents := map[content.ID]bool{}
+	keys := map[string]bool{}
+	inTheWay := map[names.Path]bool{}
 	for _, p := range wanted {
 		allowed, _ := u.disk.system.Name(names.Name(path.Base(string(p))))
 		contents[u.state.Get(p).ID], keys[u.nameKey(index.Parent(p), allowed)] = true, true
@@ -48,7 +50,8 @@ func (u *update) splitRemovals(gone, wanted []names.Path) (first, last []names.P
 func (u *update) removeEntries(ctx context.Context, paths []names.Path, a awaitedFiles) error {
 	stays := map[names.Path]bool{}
 	for _, p := range paths {
-		local, err := u.state.FindLocalPath(p), errLater
+		local := u.state.FindLocalPath(p)
+		err := errLater
 		if a.lacksSuccessor(u.state, p) {
 			u.succeeded = append(u.succeeded, local)
 		} else if !stays[p] && !u.mustWait(p) {
@@ -64,7 +67,8 @@ func (u *update) removeEntries(ctx context.Context, paths []names.Path, a awaite
 
 // removeEntry moves a file to the old versions, or removes a directory.
 func (u *update) removeEntry(ctx context.Context, p names.Path) error {
-	local, was := u.state.FindLocalPath(p), u.state.Here.Get(p)
+	local := u.state.FindLocalPath(p)
+	was := u.state.Here.Get(p)
 	switch {
 	case was.ID.IsZero() || u.isBehindLink(local): // it is not on the disk
 	case !u.isDirIntact(index.Parent(p)) || (was.ID == index.Dir && !u.isDirIntact(p)):

@@ -43,11 +43,14 @@ func (at *site) identifyDir(local string, info fs.FileInfo) disk.Identity {
 
 // findRenamedDirs returns the new paths of the directories that the user has renamed, by their old ones.
 func (s *scan) findRenamedDirs() map[names.Path]names.Path {
-	count, goneDirs, byIdentity := newMoveCount(), map[names.Path]bool{}, map[disk.Identity]names.Path{}
+	count := newMoveCount()
+	goneDirs := map[names.Path]bool{}
+	byIdentity := map[disk.Identity]names.Path{}
 	for _, g := range s.gone {
 		switch {
 		case g.was.ID == index.Dir:
-			goneDirs[g.path], byIdentity[g.was.Identity] = g.deleted, g.path
+			goneDirs[g.path] = g.deleted
+			byIdentity[g.was.Identity] = g.path
 		case g.next != nil:
 			count.addFile(g.path, g.next.path)
 		default:
@@ -56,7 +59,8 @@ func (s *scan) findRenamedDirs() map[names.Path]names.Path {
 	}
 	for _, e := range s.found { // the user may have made a new directory with the old name
 		if was := s.state.Here.Get(e.path); was.ID == index.Dir && was.Identity.Ctime != 0 && was.Identity.Ino != e.now.Identity.Ino {
-			goneDirs[e.path], byIdentity[was.Identity] = !s.joining, e.path
+			goneDirs[e.path] = !s.joining
+			byIdentity[was.Identity] = e.path
 		}
 	}
 	isRename := func(m move) bool {
@@ -89,14 +93,16 @@ func (u *update) renameDirs(ctx context.Context, gone, wanted []names.Path) (ren
 	if !slices.ContainsFunc(gone, func(p names.Path) bool { return u.state.Here.Get(p).ID == index.Dir }) {
 		return false, nil
 	}
-	added, count := map[likeness][]names.Path{}, newMoveCount()
+	added := map[likeness][]names.Path{}
+	count := newMoveCount()
 	for _, p := range wanted {
 		if key := (likeness{u.state.Get(p).ID, path.Base(string(p))}); u.state.Here.Get(p).ID.IsZero() && len(added[key]) < candidatesMax {
 			added[key] = append(added[key], p)
 		}
 	}
 	for _, p := range gone {
-		v, id := u.state.Get(p), u.state.Here.Get(p).ID
+		v := u.state.Get(p)
+		id := u.state.Here.Get(p).ID
 		if to := added[likeness{cmp.Or(u.state.Get(v.Next).ID, id), path.Base(string(p))}]; slices.Contains(to, v.Next) {
 			count.addFile(p, v.Next)
 		} else if index.IsFile(id) {
@@ -284,7 +290,9 @@ func (c moveCount) listRenamedDirs(accept func(move) bool) (renamed []move) {
 		return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(c.votes[b], c.votes[a]), cmp.Compare(a.to, b.to))
 	}) {
 		if 2*c.votes[m] >= c.files[m.from] && m.from != "." && m.to != "." && !index.IsAtOrBelowAny(m.from, used) && !used[m.to] && accept(m) {
-			used[m.from], used[m.to], renamed = true, true, append(renamed, m)
+			used[m.from] = true
+			used[m.to] = true
+			renamed = append(renamed, m)
 		}
 	}
 	return renamed

@@ -47,7 +47,9 @@ func judgeRewrite(r rewrite) rewriteVerdict {
 
 // keepRulesIfRewritten is called before the staged file replaces the ignore file at p. It reports whether it has entered a conflict.
 func (u *update) keepRulesIfRewritten(p names.Path, staged string) bool {
-	v, here, local := u.state.Get(p), u.state.Here.Get(p), u.state.FindLocalPath(p)
+	v := u.state.Get(p)
+	here := u.state.Here.Get(p)
+	local := u.state.FindLocalPath(p)
 	livesOn := slices.ContainsFunc(u.state.IgnoreFiles[index.Parent(p)], func(other names.Path) bool { return u.state.Get(other).ID == here.ID })
 	if !index.IsFile(here.ID) || livesOn {
 		return false
@@ -66,7 +68,8 @@ func (u *update) keepRulesIfRewritten(p names.Path, staged string) bool {
 		return false
 	}
 	u.syncer.Log.Warn("the earlier rules of an ignore file stay", "dir", u.dir, "path", p, "why", verdict)
-	own, copies := u.store.newVersionFromLocalFile(p), len(u.state.Copies())
+	own := u.store.newVersionFromLocalFile(p)
+	copies := len(u.state.Copies())
 	own.Was = content.ID{} // as a new file, it conflicts with its replacement
 	u.store.changeState(func() { u.state.Edit(p, own) })
 	isConflict := u.state.Get(p) != v || len(u.state.Copies()) > copies

@@ -25,7 +25,8 @@ func (sn *scanner) enterMismatches(ctx context.Context) error {
 			continue
 		}
 		sn.syncer.Log.Warn("a synced file is damaged", "dir", sn.dir, "path", p)
-		was.ID, was.Own = found.Record.ID, true
+		was.ID = found.Record.ID
+		was.Own = true
 		sn.store.setLocalFile(p, was)
 		sn.schedule.applyAfresh()
 		damaged = append(damaged, found)

@@ -134,7 +134,8 @@ func (sc *schedule) isRereadDue(now time.Time) bool { return !now.Before(sc.rere
 // reread adds the entries that could not be read to the next scan, and lets the attempt after that wait longer.
 func (sc *schedule) reread(now time.Time, locals []string) {
 	if len(locals) == 0 {
-		sc.rereadAt, sc.rereadPause = time.Time{}, 0
+		sc.rereadAt = time.Time{}
+		sc.rereadPause = 0
 		return
 	}
 	for _, local := range locals {

@@ -180,7 +180,8 @@ func (x *exchange) mergeMembersAndAuthorize(p peer.ID, changes []node.Envelope) 
 	switch {
 	case x.members.IncludesDevice(p):
 		if d := x.devices[p]; d != nil && d.refusal == messages.ErrUnknown { // it was asked before it had stored the folder
-			d.refusal, d.Seen = nil, time.Now().UTC().Truncate(time.Second)
+			d.refusal = nil
+			d.Seen = time.Now().UTC().Truncate(time.Second)
 		}
 		return nil
 	case more.Unclear[p].Add != "":

@@ -194,7 +194,9 @@ func (st *settlement) askAllToApply(ctx context.Context, stamps index.Known) {
 			continue
 		}
 		r := st.replies[devices[i].ID]
-		r.known, r.behind, r.asks = later.known, later.behind, later.asks
+		r.known = later.known
+		r.behind = later.behind
+		r.asks = later.asks
 		r.waits = r.waits || (later.waits && !r.answered)
 		st.replies[devices[i].ID] = r
 	}
@@ -250,13 +252,16 @@ func (st *settlement) askEarlierRelease(ctx context.Context, p peer.ID, stamps i
 // watchPulls waits for a device that only says whether it is behind, and not whether it still works. Uploads prolong the wait,
 // until each device could have got the whole folder.
 func (st *settlement) watchPulls(ctx context.Context, p peer.ID, stamps index.Known) (last standing) {
-	s, sent, sentAt := st.describeFolder(), st.countSent(), time.Now()
+	s := st.describeFolder()
+	sent := st.countSent()
+	sentAt := time.Now()
 	sentMax := sent + s.Size*int64(len(s.Devices))
 	for time.Since(sentAt) < stallMax {
 		var online bool
 		st.store.withLock(func() {
 			if d := st.exchange.devices[p]; d != nil {
-				last, online = d.getStanding(), d.online
+				last = d.getStanding()
+				online = d.online
 			}
 		})
 		if !online {
@@ -266,7 +271,8 @@ func (st *settlement) watchPulls(ctx context.Context, p peer.ID, stamps index.Kn
 			break
 		}
 		if now := min(st.countSent(), sentMax); now != sent {
-			sent, sentAt = now, time.Now()
+			sent = now
+			sentAt = time.Now()
 		}
 	}
 	return last
@@ -277,7 +283,8 @@ func (st *settlement) addSoleFiles(ctx context.Context, s *report.Synced) {
 	count, known := st.exchange.countSoleFiles(ctx, map[peer.ID]map[names.Path]bool{})
 	if known {
 		st.exchange.storeSoleFiles(count.onlyHere)
-		s.OnlyHere, s.OnlyHerePaths = count.onlyHere, count.onlyHerePaths
+		s.OnlyHere = count.onlyHere
+		s.OnlyHerePaths = count.onlyHerePaths
 	}
 }
 
@@ -287,18 +294,23 @@ func (st *settlement) addStandings(s *report.Synced, stamps index.Known) {
 	defer st.store.mu.Unlock()
 	for i := range s.Devices {
 		shown := &s.Devices[i]
-		r, d := st.replies[shown.Peer], st.exchange.devices[shown.Peer]
+		r := st.replies[shown.Peer]
+		d := st.exchange.devices[shown.Peer]
 		if d == nil {
 			continue // it was removed a moment ago
 		}
 		met := r.answered || r.known != nil
 		if d.pulledAt.After(st.since) && !(met && r.hasAll(stamps)) {
-			r.standing, met = d.getStanding(), true
+			r.standing = d.getStanding()
+			met = true
 		}
 		hasScanned := r.answered || d.scannedAt.After(st.since)
-		shown.Online, shown.Connecting, shown.Unchecked = met, false, met && !hasScanned
+		shown.Online = met
+		shown.Connecting = false
+		shown.Unchecked = met && !hasScanned
 		shown.Current = met && r.hasAll(stamps) && stamps.Covers(r.scanned)
-		shown.Waits, shown.Asks = r.waits, r.asks
+		shown.Waits = r.waits
+		shown.Asks = r.asks
 	}
 }
 
@@ -360,7 +372,8 @@ func (x *exchange) settleForDevice(ctx context.Context, p peer.ID, request messa
 	applied, err := f.applyChanges(ctx, request.IndexNews.Known)
 	s := f.describeSettled(held, applied)
 	answer.IndexNews.Known = applied.known
-	answer.Waits, answer.Asks = s.Held > 0, s.State == report.FollowAsking
+	answer.Waits = s.Held > 0
+	answer.Asks = s.State == report.FollowAsking
 	answer.Behind = applied.reason != nil || (s.State == report.FollowWaiting && !answer.Waits)
 	return err
 }

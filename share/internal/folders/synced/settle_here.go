@@ -41,7 +41,8 @@ func (f *folder) inspectLoop(ctx context.Context, scan string, inspect func(*loo
 // awaitLoop waits until isDone, which runs in the loop, returns true, or until the folder can't be updated.
 func (f *folder) awaitLoop(ctx context.Context, isDone func(*loop) bool) error {
 	for {
-		done, began := true, time.Now()
+		done := true
+		began := time.Now()
 		err := f.inspectLoop(ctx, "", func(l *loop) { done = isDone(l) })
 		if err != nil || done {
 			return err
@@ -107,7 +108,8 @@ func (c *unsentChanges) review(l *loop) (held *report.Problems, waitMax time.Dur
 		p, hasProblem := l.unread.problems[local]
 		switch {
 		case l.unread.readings.Has(local):
-			p, waitMax = problems.Describe(local, report.ErrModified), delayMax
+			p = problems.Describe(local, report.ErrModified)
+			waitMax = delayMax
 		case !hasProblem || !problems.HoldsBackChange(p) || problems.IsRunningDownload(p):
 			continue
 		case problems.MayPassSoon(p):
@@ -181,7 +183,8 @@ func listUnsaved(l *loop) *unsavedChanges {
 		return nil
 	}
 	defer root.Close()
-	u, c := l.updater.newUpdate(root), new(unsavedChanges)
+	u := l.updater.newUpdate(root)
+	c := new(unsavedChanges)
 	gone, wanted := u.findDifferences()
 	for _, p := range slices.AppendSeq(append(wanted, gone...), maps.Keys(u.unjudged)) {
 		c.entries = append(c.entries, unsavedEntry{p, u.state.Here.Get(p).ID})
@@ -191,7 +194,8 @@ func listUnsaved(l *loop) *unsavedChanges {
 
 // conclude reports whether the wait is over. If so, it adds the changes that are left to result.
 func (c *unsavedChanges) conclude(l *loop, result *application) bool {
-	up, s := l.updater, l.store.state
+	up := l.updater
+	s := l.store.state
 	isSaved := func(e unsavedEntry) bool {
 		now := s.Here.Get(e.path).ID
 		return !s.MayDiffer(e.path) || (now != e.had && !now.IsZero())
@@ -226,7 +230,8 @@ func (c *unsavedChanges) beginRound(downloads *jobList) {
 	if len(c.entries) != c.roundEntries {
 		c.vainRounds = 0
 	}
-	c.roundAt, c.roundEntries = time.Now(), len(c.entries)
+	c.roundAt = time.Now()
+	c.roundEntries = len(c.entries)
 	c.roundJobs = slices.Collect(maps.Keys(downloads.jobs))
 }
 
@@ -237,15 +242,20 @@ func (f *folder) describeSettled(held *report.Problems, applied application) rep
 	if s.Err != nil && !waitsForFiles {
 		return s
 	}
-	s.State, s.Held, s.Missing = report.FollowWaiting, held.Count, applied.missing
+	s.State = report.FollowWaiting
+	s.Held = held.Count
+	s.Missing = applied.missing
 	switch {
 	case held.Count > 0:
 		s.Err = problems.ExplainWait(report.KeySyncHeld, "sent", held.Count, held.First[0])
 	case applied.reason != nil:
 		s.Err = applied.reason
 	default:
-		s.State, s.Err = report.FollowCurrent, nil
+		s.State = report.FollowCurrent
+		s.Err = nil
 	}
-	s.Done, s.Total, s.Problem = 0, 0, describeReason(s.Err)
+	s.Done = 0
+	s.Total = 0
+	s.Problem = describeReason(s.Err)
 	return s
 }

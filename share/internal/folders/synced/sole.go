@@ -51,7 +51,9 @@ func (h *holdings) listLeftOut() (Files, error) {
 func (x *exchange) keepCountingSoleFiles(ctx context.Context) {
 	leftOut := map[peer.ID]map[names.Path]bool{} // the last answers, which stay while a device is offline
 	for {
-		here, there, start := x.board.news.Next(), x.newsArrived.Next(), time.Now()
+		here := x.board.news.Next()
+		there := x.newsArrived.Next()
+		start := time.Now()
 		count, known := x.countSoleFiles(ctx, leftOut)
 		if known {
 			x.storeSoleFiles(count.onlyHere)

@@ -56,7 +56,8 @@ func (up *updater) collectProblems() (all, held *report.Problems) {
 func (l *loop) reportUpdateResult(err error) {
 	listed, held := l.updater.collectProblems()
 	l.schedule.noteHeld(held.Count > 0)
-	due, asked := l.updater.isApplyDue(), l.guard.findQuestion()
+	due := l.updater.isApplyDue()
+	asked := l.guard.findQuestion()
 	working := due || l.updater.isWorking()
 	if !working {
 		l.board.meters.reset()
@@ -74,19 +75,27 @@ func (l *loop) reportUpdateResult(err error) {
 	continues := (err == nil && working) || err == errInterrupted
 	switch {
 	case asked != nil && l.board.answer == "":
-		o.state, o.reason = report.FollowAsking, asked
+		o.state = report.FollowAsking
+		o.reason = asked
 	case asked != nil || continues || awaitsDevice:
-		o.state, o.reason, o.working = report.FollowUpdating, nil, true
+		o.state = report.FollowUpdating
+		o.reason = nil
+		o.working = true
 	case err != nil:
-		o.state, o.reason = report.FollowWaiting, err
+		o.state = report.FollowWaiting
+		o.reason = err
 	case held.Count > 0:
-		o.state, o.reason = report.FollowWaiting, problems.ExplainWait(report.KeySyncHeld, "sent", held.Count, held.First[0])
+		o.state = report.FollowWaiting
+		o.reason = problems.ExplainWait(report.KeySyncHeld, "sent", held.Count, held.First[0])
 	case l.updater.missing > 0:
-		o.state, o.reason = report.FollowWaiting, l.updater.explainMissing(l.updater.missing)
+		o.state = report.FollowWaiting
+		o.reason = l.updater.explainMissing(l.updater.missing)
 	case l.guard.delayed:
-		o.state, o.reason = report.FollowUpdating, nil
+		o.state = report.FollowUpdating
+		o.reason = nil
 	default:
-		o.state, o.reason = report.FollowCurrent, nil
+		o.state = report.FollowCurrent
+		o.reason = nil
 	}
 	l.board.showOutcome(o)
 }
@@ -103,8 +112,10 @@ func (up *updater) explainMissing(missing int64) error {
 		}
 	}
 	slices.Sort(offline)
-	count, devices := report.Count(int(missing), "file"), strings.Join(offline, ", ")
-	file, text := names.Escape(string(up.firstUnavailable)), count+" can't be updated yet"
+	count := report.Count(int(missing), "file")
+	devices := strings.Join(offline, ", ")
+	file := names.Escape(string(up.firstUnavailable))
+	text := count + " can't be updated yet"
 	switch {
 	case file == "":
 	case len(offline) == 0:
@@ -121,51 +132,70 @@ func (up *updater) explainMissing(missing int64) error {
 
 // describeFolder returns the folder as the user sees it.
 func (f *folder) describeFolder() report.Synced {
-	invitations, setAside := f.syncer.Offers.Invitations(f.id), f.store.listSetAside()
+	invitations := f.syncer.Offers.Invitations(f.id)
+	setAside := f.store.listSetAside()
 	kept, keptPaths := f.board.kept.List(f.dir, pathsShown)
 	f.store.mu.Lock()
 	defer f.store.mu.Unlock()
 	s := f.board.status
-	s.Kept, s.KeptPaths, s.SetAside = kept, keptPaths, setAside
+	s.Kept = kept
+	s.KeptPaths = keptPaths
+	s.SetAside = setAside
 	s.OnlyHere = f.store.record.OnlyHere
 	if removed := f.store.record.OldRemoved; time.Since(removed) < f.syncer.KeepOld && s.State != report.FollowAsking {
 		s.OldRemoved = removed
 	}
 	s.Done, s.Total = f.board.meters.sum()
-	s.Dir, s.Name, s.Exclude, s.AlsoSyncedBy = f.dir, f.store.record.Name, f.store.record.Exclude, f.store.record.AlsoSyncedBy
-	s.Files, s.Size, s.Devices, s.Problems = f.store.record.Files, f.store.record.Size, []report.SyncedDevice{}, append([]report.Problem{}, s.Problems...)
-	s.StignoreRules, s.Elsewhere, s.ElsewhereSize = f.store.record.CountStignoreRules(), f.store.record.AwayFiles, f.store.record.AwaySize
+	s.Dir = f.dir
+	s.Name = f.store.record.Name
+	s.Exclude = f.store.record.Exclude
+	s.AlsoSyncedBy = f.store.record.AlsoSyncedBy
+	s.Files = f.store.record.Files
+	s.Size = f.store.record.Size
+	s.Devices = []report.SyncedDevice{}
+	s.Problems = append([]report.Problem{}, s.Problems...)
+	s.StignoreRules = f.store.record.CountStignoreRules()
+	s.Elsewhere = f.store.record.AwayFiles
+	s.ElsewhereSize = f.store.record.AwaySize
 	if f.store.state != nil {
-		s.Elsewhere, s.ElsewhereSize = f.store.state.AwayFiles, f.store.state.AwaySize
+		s.Elsewhere = f.store.state.AwayFiles
+		s.ElsewhereSize = f.store.state.AwaySize
 		s.Partial = s.Elsewhere > 0 || f.store.state.ChoiceOf(".") != state.Wanted
 		s.Nowhere, s.NowhereSize = min(s.Nowhere, s.Elsewhere), min(s.NowhereSize, s.ElsewhereSize) // they were counted a moment ago
-		s.Elsewhere, s.ElsewhereSize = s.Elsewhere-s.Nowhere, s.ElsewhereSize-s.NowhereSize
+		s.Elsewhere -= s.Nowhere
+		s.ElsewhereSize -= s.NowhereSize
 		s.RenamedTwice = selectDoubleRenames(f.store.state, f.store.record.RenamedTwice)
 		s.RenamedTwice = slices.DeleteFunc(s.RenamedTwice, func(r report.DoubleRename) bool { return slices.ContainsFunc(r.To[:], f.board.isHidden) })
 		copies := slices.DeleteFunc(f.store.state.Copies(), f.board.isHidden)
 		s.Files, s.Size = f.store.state.CountShown()
-		s.Copies, s.CopyPaths = int64(len(copies)), copies[:min(len(copies), pathsShown)]
+		s.Copies = int64(len(copies))
+		s.CopyPaths = copies[:min(len(copies), pathsShown)]
 	}
 	if len(invitations) > 0 {
-		s.Code, s.Expires = invitations[0].Code, invitations[0].Expires
-		s.CodeProblem, s.CodeProblemKey = invitations[0].Problem, invitations[0].ProblemKey
+		s.Code = invitations[0].Code
+		s.Expires = invitations[0].Expires
+		s.CodeProblem = invitations[0].Problem
+		s.CodeProblemKey = invitations[0].ProblemKey
 	}
 	isDialling := !f.syncer.Idle && !f.store.record.Paused
 	removed := !f.exchange.members.IncludesDevice(f.syncer.Node.ID())
 	for p, d := range f.exchange.devices {
 		shown := report.SyncedDevice{Peer: p, Name: f.exchange.nameDevice(p), Seen: d.Seen.Truncate(time.Second), Online: d.online, Paused: d.paused && !d.online, Partial: d.Partial, MayExclude: d.excludes}
 		shown.Current = d.online && !d.behind && f.store.state != nil && d.known.Covers(f.store.state.Known)
-		shown.Waits, shown.Asks = d.online && d.waits, d.online && d.asks
+		shown.Waits = d.online && d.waits
+		shown.Asks = d.online && d.asks
 		shown.Reading = d.reading
 		if d.reading || (d.answers && f.store.record.Joining && !f.exchange.heard) { // its index is arriving, and this device has nothing to offer yet
-			shown.Online, shown.Current = true, true
+			shown.Online = true
+			shown.Current = true
 		}
 		shown.Connecting = isDialling && !shown.Online && d.isSought()
 		if why := f.syncer.Node.WhyNotMet(p); why != nil && why.HasKnownCause() && !shown.Online {
 			shown.Obstacle, shown.ObstacleKey = why.DescribeAbsence()
 		}
 		if d.refusal != nil {
-			shown.Problem, removed = d.refusal.Error(), removed || d.refusal == messages.ErrRemoved
+			shown.Problem = d.refusal.Error()
+			removed = removed || d.refusal == messages.ErrRemoved
 		}
 		s.Devices = append(s.Devices, shown)
 	}
@@ -174,10 +204,16 @@ func (f *folder) describeFolder() report.Synced {
 	})
 	switch {
 	case f.store.record.IsPaused(time.Now()):
-		s.State, s.Err, s.Paused, s.PausedUntil = report.FollowWaiting, errPaused, true, f.store.record.PausedUntil
+		s.State = report.FollowWaiting
+		s.Err = errPaused
+		s.Paused = true
+		s.PausedUntil = f.store.record.PausedUntil
 	case s.State == report.FollowAsking:
 	case removed:
-		s.State, s.Err, s.Code, s.Expires = report.FollowWaiting, errRemovedHere, "", time.Time{}
+		s.State = report.FollowWaiting
+		s.Err = errRemovedHere
+		s.Code = ""
+		s.Expires = time.Time{}
 	case s.State == report.FollowCurrent && f.exchange.awaitsNews():
 		s.State = report.FollowUpdating
 	}
@@ -199,7 +235,8 @@ func describeReason(err error) string {
 
 // describeWithUnscanned is like describeFolder, but also counts the changes that the user has made a moment ago.
 func (f *folder) describeWithUnscanned() report.Synced {
-	changed, s := f.board.hasUnscannedChanges(), f.describeFolder()
+	changed := f.board.hasUnscannedChanges()
+	s := f.describeFolder()
 	if changed && s.State == report.FollowCurrent {
 		s.State = report.FollowUpdating
 	}

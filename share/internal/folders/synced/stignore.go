@@ -167,7 +167,8 @@ func (ld *localDisk) selectDeletable(root *os.Root, dir string, entries []string
 // and has the whole folder compared again.
 func (ld *localDisk) updateStignore(at string) ([][]string, error) {
 	record := ld.store.getRecord()
-	stored, before := record.Stignores[at], record.Includes[at]
+	stored := record.Stignores[at]
+	before := record.Includes[at]
 	lines, times, exists, err := excludes.ReadStignore(ld.dir, at, before.Times)
 	if err != nil || !exists || (slices.Equal(lines, stored) && maps.Equal(times, before.Times)) {
 		return appendList(before.Kept, stored), err

@@ -41,7 +41,8 @@ type journals struct {
 
 // init gives a new store the record that it has on the disk, or is about to get, and the patterns of that record.
 func (st *store) init(r state.Record, exclude []disk.Pattern) {
-	st.record, st.exclude = r, exclude
+	st.record = r
+	st.exclude = exclude
 	st.history.Path = filepath.Join(st.syncer.Dir, st.id+historySuffix)
 	st.history.SetAside = st.setAsideHistory
 }
@@ -162,7 +163,8 @@ func (st *store) loadFromHome() (*state.Folder, error) {
 // disk is missing from that of a new device.
 func (st *store) saveState(root *os.Root) error {
 	st.recordChanges()
-	journals, roots := [...]*state.Journal{&st.inFolder, &st.inHome}, [...]*os.Root{root, st.home}
+	journals := [...]*state.Journal{&st.inFolder, &st.inHome}
+	roots := [...]*os.Root{root, st.home}
 	st.setAsideJournal(&st.inFolder, root)
 	st.setAsideJournal(&st.inHome, st.home)
 	if st.state.HasUnsaved() {
@@ -173,7 +175,8 @@ func (st *store) saveState(root *os.Root) error {
 	for i, j := range journals {
 		if j.Current || time.Since(j.Failed) > state.JournalRest || !journals[1-i].Current {
 			err := j.StoreState(roots[i], st.id, st.state)
-			stored[i], failure = err == nil, cmp.Or(failure, err)
+			stored[i] = err == nil
+			failure = cmp.Or(failure, err)
 		}
 	}
 	if !stored[0] && !stored[1] {
@@ -184,7 +187,8 @@ func (st *store) saveState(root *os.Root) error {
 	}
 	for i, j := range journals {
 		if !stored[i] {
-			j.Mark, j.Current = j.ReadMark(roots[i], st.id), false
+			j.Mark = j.ReadMark(roots[i], st.id)
+			j.Current = false
 		}
 	}
 	st.withLock(st.state.MarkSaved) // it changes the tree of paths
@@ -211,12 +215,16 @@ func (st *store) recordChanges() {
 
 // noteJournalGone keeps the journal in the folder from being written for a while. The user may be deleting the folder, which a new
 // file would prevent.
-func (st *store) noteJournalGone() { st.inFolder.Failed, st.journalGone = time.Now(), true }
+func (st *store) noteJournalGone() {
+	st.inFolder.Failed = time.Now()
+	st.journalGone = true
+}
 
 // noteFilesStayed ends that wait, if it has lasted a moment. A scan has found all files, so only the old versions were deleted.
 func (st *store) noteFilesStayed() {
 	if st.journalGone && time.Since(st.inFolder.Failed) >= retryMin {
-		st.inFolder.Failed, st.journalGone = time.Time{}, false
+		st.inFolder.Failed = time.Time{}
+		st.journalGone = false
 	}
 }
 

@@ -35,7 +35,8 @@ func (s *scan) findSuccessors() {
 		g.next = e
 		moved := path.Base(g.local) == e.info.Name() || (now.Size == g.was.Identity.Size && now.Mtime == g.was.Identity.Mtime)
 		if e.unread != nil && moved && (g.was.DiskMode == 0 || !isMoreOpen(e, g.was)) && s.state.Here.Get(e.path).ID.IsZero() && s.state.Get(e.path).ID.IsZero() {
-			e.now.ID, e.now.Identity = g.was.ID, g.was.Identity
+			e.now.ID = g.was.ID
+			e.now.Identity = g.was.Identity
 		}
 	}
 }
@@ -46,7 +47,8 @@ func (st *store) keepFilesOfFailedUndo() {
 	for _, p := range slices.Sorted(st.state.Differing()) {
 		if v := st.state.Get(p); v.ID.IsZero() && v.Cause == index.ByUndo && index.IsFile(v.Was) && v.Was == st.state.Here.Get(p).ID {
 			own := st.newVersionFromLocalFile(p)
-			own.Cause, own.CausedBy = index.ByUndo, v.By
+			own.Cause = index.ByUndo
+			own.CausedBy = v.By
 			st.state.Enter(p, own)
 		}
 	}
@@ -67,7 +69,8 @@ type awaitedFiles struct {
 func collectAwaited(s *state.Folder, wanted []names.Path) awaitedFiles {
 	a := awaitedFiles{paths: map[names.Path]bool{}}
 	for _, p := range wanted {
-		v, was := s.Get(p), s.Here.Get(p)
+		v := s.Get(p)
+		was := s.Here.Get(p)
 		if !index.IsFile(v.ID) || v.ID == was.ID {
 			continue
 		}
@@ -85,7 +88,8 @@ const renamesMax = 100
 
 // lacksSuccessor reports whether the deleted file at p may live on in one that has not arrived.
 func (a awaitedFiles) lacksSuccessor(s *state.Folder, p names.Path) bool {
-	v, was := s.Get(p), s.Here.Get(p)
+	v := s.Get(p)
+	was := s.Here.Get(p)
 	if !index.IsFile(was.ID) {
 		return false
 	}

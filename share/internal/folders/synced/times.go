@@ -36,7 +36,8 @@ func (u *update) changeAttrs(p names.Path, local string) error {
 
 // changeTime keeps the recorded ctime, so that the next scan reads the file. The user may have edited it meanwhile.
 func (u *update) changeTime(p names.Path, local string) error {
-	v, now := u.state.Get(p), u.state.Here.Get(p)
+	v := u.state.Get(p)
+	now := u.state.Here.Get(p)
 	file, info, err := inuse.OpenFile(u.Root, local)
 	if err != nil {
 		return problems.ErrUnscanned
@@ -53,7 +54,8 @@ func (u *update) changeTime(p names.Path, local string) error {
 	if err != nil {
 		return err
 	}
-	now.Touched, now.Identity.Mtime = v.Time, disk.IdentityOf(info).Mtime
+	now.Touched = v.Time
+	now.Identity.Mtime = disk.IdentityOf(info).Mtime
 	u.store.setLocalFile(p, now)
 	return nil
 }

@@ -104,7 +104,8 @@ func (s *scan) readAhead(dir place, in *os.Root, next []string) {
 func (s *scan) visitEntry(dir, at place, unusable error) error {
 	isDir := at.info != nil && at.info.IsDir()
 	excluded, err := s.rules.Excludes(at.local, isDir)
-	was, wanted := s.state.Here.Get(at.path), s.state.Get(at.path)
+	was := s.state.Here.Get(at.path)
+	wanted := s.state.Get(at.path)
 	switch {
 	case (!isDir && s.visitDatabaseLog(at.local)) || excluded:
 		s.kept[at.path] = true

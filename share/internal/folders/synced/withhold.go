@@ -62,7 +62,8 @@ func (h *holdings) excludesUpload(at string) (bool, error) {
 	defer u.mu.Unlock()
 	wereCurrent := u.areCurrent.Swap(true)
 	if !wereCurrent {
-		u.rules, u.readDirs = nil, map[string]bool{}
+		u.rules = nil
+		u.readDirs = map[string]bool{}
 	}
 	if dir := path.Dir(local); !u.readDirs[dir] {
 		root, err := os.OpenRoot(h.dir)
@@ -96,7 +97,8 @@ func (h *holdings) recheckUploads() {
 // ListWithheld returns the contents that were given up because the only device with them excluded them. This device withholds
 // the first ones, and misses the others.
 func (h Handle) ListWithheld() (own, missed map[names.Path]content.ID) {
-	own, missed = map[names.Path]content.ID{}, map[names.Path]content.ID{}
+	own = map[names.Path]content.ID{}
+	missed = map[names.Path]content.ID{}
 	seenUntil := h.f.store.getRecord().LostSeen
 	var hidden map[names.Path]bool
 	h.f.store.withLock(func() { hidden = h.f.board.hidden })

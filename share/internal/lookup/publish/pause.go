@@ -61,7 +61,8 @@ func (pb *Publisher) Run(ctx context.Context) error {
 			pb.warnUnlessDone(ctx, "restoring announcements failed", pb.announceResumed(ctx, announced, now))
 			announced = now
 		case <-narrowed:
-			narrowed, forget = pb.Terms.Narrowed.Next(), time.After(forgetKeysAfter)
+			narrowed = pb.Terms.Narrowed.Next()
+			forget = time.After(forgetKeysAfter)
 		case <-forget:
 			announced = access.Situation{IsPaused: true} // any share may lack its keys now
 			pb.warnUnlessDone(ctx, "ending announcements failed", pb.forgetUnserved(ctx))

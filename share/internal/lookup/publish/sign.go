@@ -89,7 +89,8 @@ func (pb *Publisher) signWithNextSeq(r *catalog.Record) error {
 func (pb *Publisher) signManifest(r *catalog.Record, previous int64) error {
 	m := manifest.New(r.Share, pb.Node.ID(), previous, time.Now())
 	r.Since = cmp.Or(r.Since, m.Seq)
-	m.Since, m.After = r.Since, r.After
+	m.Since = r.Since
+	m.After = r.After
 	if r.Kind == names.KindDir || r.Watch != nil {
 		m.Watched = new(r.Watch != nil)
 	}
@@ -101,7 +102,8 @@ func (pb *Publisher) signManifest(r *catalog.Record, previous int64) error {
 
 	r.Envelope = &e
 	r.Own = true
-	r.Seq, r.Expires = m.Seq, m.Expires
+	r.Seq = m.Seq
+	r.Expires = m.Expires
 	r.Kept = r.Scope.IsOnlyFor(pb.Node.ID())
 	return nil
 }
@@ -112,7 +114,8 @@ func (pb *Publisher) Publish(old, r catalog.Record, rest ...catalog.HashedFile) 
 	if r.Name == old.Name {
 		r.After = old.Since
 		if r.ID == old.ID { // the files were read again, for example because they were restored from a backup
-			r.Since, r.After = old.Since, old.After
+			r.Since = old.Since
+			r.After = old.After
 		}
 	}
 	return pb.Replace(old, func() error { return pb.signAndMakeLive(r, rest...) })
@@ -122,7 +125,8 @@ func (pb *Publisher) Publish(old, r catalog.Record, rest ...catalog.HashedFile) 
 // the validity period would change, and the old manifest is valid for long enough, Republish keeps it. It
 // returns the share as other peers see it afterwards.
 func (pb *Publisher) Republish(r, old catalog.Record) (report.Share, error) {
-	r.Since, r.After = old.Since, old.After
+	r.Since = old.Since
+	r.After = old.After
 	if pb.IsCurrent(r, old) {
 		if _, withdrawn, err := loadWithdrawal(pb.Catalog, old.Name); err != nil || !withdrawn {
 			return old.Share, err
@@ -151,7 +155,8 @@ func (pb *Publisher) Revise(old, r catalog.Record, changed []catalog.HashedFile,
 
 	var err error
 	if old.Own {
-		r.Since, r.After = 0, old.Since
+		r.Since = 0
+		r.After = old.Since
 		err = pb.signAndRecord(&r, record)
 	} else {
 		err = record()
@@ -192,10 +197,14 @@ func (pb *Publisher) announceRevision(old, r catalog.Record, changed []catalog.H
 // new record r differs from the old one only in the manifest's times, and the old manifest is valid for long
 // enough.
 func (pb *Publisher) IsCurrent(r, old catalog.Record) bool {
-	r.Since, r.After = old.Since, old.After
-	r.Stage, r.Added = old.Stage, old.Added
-	r.Envelope, r.Own = old.Envelope, old.Own
-	r.Seq, r.Expires = old.Seq, old.Expires
+	r.Since = old.Since
+	r.After = old.After
+	r.Stage = old.Stage
+	r.Added = old.Added
+	r.Envelope = old.Envelope
+	r.Own = old.Own
+	r.Seq = old.Seq
+	r.Expires = old.Expires
 	r.Kept = r.Scope.IsOnlyFor(pb.Node.ID())
 
 	// An earlier identity of this peer may have signed the manifest.

@@ -92,7 +92,8 @@ func (pb *Publisher) renewIfStillShared(p pendingWithdrawal) (renewed bool, err 
 		if err != nil || pb.nameRecordForShare(r) == nil || (r.Scope.LANOnly && !p.LANOnly) {
 			continue
 		}
-		err, renewed = pb.renewManifest(r), true
+		err = pb.renewManifest(r)
+		renewed = true
 		pb.later.add(r.Key)
 	}
 	return renewed, err

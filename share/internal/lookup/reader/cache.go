@@ -151,7 +151,8 @@ func (c *cache) scanAndCleanDisk() (found []foundGroup, err error) {
 			continue
 		}
 		c.mu.Lock()
-		c.entries[id], c.used = e, c.used+e.aboutBytes
+		c.entries[id] = e
+		c.used += e.aboutBytes
 		c.mu.Unlock()
 	}
 	return found, err

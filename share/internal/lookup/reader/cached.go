@@ -106,10 +106,12 @@ func (e *cacheEntry) ensureTransfer(about aboutCached, o *content.Outboard) *fet
 	defer e.mu.Unlock()
 	if e.live == nil {
 		if e.about.Kind == "" {
-			e.about.Kind, e.about.Name = about.Kind, about.Name
+			e.about.Kind = about.Kind
+			e.about.Name = about.Name
 		}
 		e.about.Scope = cmp.Or(e.about.Scope, about.Scope)
-		e.about.V, e.about.Size = 1, about.Size
+		e.about.V = 1
+		e.about.Size = about.Size
 		e.live = &fetch.Transfer{ID: e.id, OnDemand: true}
 		e.live.ServeTo(e.allowedScope())
 		e.live.Begin(about.Size, o, cachedFile{e}, have)
@@ -133,7 +135,8 @@ func (e *cacheEntry) allowedScope() *report.Scope {
 func (e *cacheEntry) restrictTo(scope *report.Scope) {
 	scope = e.cache.opener.Access.AsReceivedHere(scope)
 	e.mu.Lock()
-	old, live := e.about.Scope, e.live
+	old := e.about.Scope
+	live := e.live
 	e.about.Scope = report.Both(old, scope)
 	news := scope != nil && (old == nil || *e.about.Scope != *old)
 	if live != nil && news {
@@ -225,7 +228,8 @@ func (e *cacheEntry) Admit(int64) error { return nil }
 
 func (e *cacheEntry) Prepare(size int64, o *content.Outboard) (*bitfield.Bitfield, error) {
 	e.mu.Lock()
-	e.about.V, e.about.Size = 1, size
+	e.about.V = 1
+	e.about.Size = size
 	about := e.about
 	e.mu.Unlock()
 	if err := e.writeDescription(o); err != nil {

@@ -71,7 +71,8 @@ func (op *Opener) FS(ctx context.Context, w names.What, o Options) (*FS, error) 
 			e.Path = e.Path[len(m.Path)+1:]
 		}
 		known = known || !at.IsZero()
-		f.entries, f.times = append(f.entries, e), append(f.times, at)
+		f.entries = append(f.entries, e)
+		f.times = append(f.times, at)
 	}
 	if !known {
 		f.times = nil
@@ -295,7 +296,8 @@ func (op *Opener) resolveWithoutReading(ctx context.Context, w names.What, o loo
 		return Resolved{}, err
 	}
 	if ok {
-		w.Name, w.Kind = cmp.Or(w.Name, found.Name), cmp.Or(w.Kind, found.Kind)
+		w.Name = cmp.Or(w.Name, found.Name)
+		w.Kind = cmp.Or(w.Kind, found.Kind)
 	}
 	m, err := op.resolveIgnoringPath(ctx, w, o)
 	if ok && m.Kind == names.KindFile {

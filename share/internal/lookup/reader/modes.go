@@ -29,7 +29,8 @@ func (op *Opener) Modes(m Resolved) (of func(names.Path) fs.FileMode, end func()
 	if err != nil {
 		return unknown, func() {}
 	}
-	top, walk := visibleBelow(f.DirMode("")), listing.WalkAttrs(f)
+	top := visibleBelow(f.DirMode(""))
+	walk := listing.WalkAttrs(f)
 	of = func(p names.Path) fs.FileMode {
 		mode := top
 		if a := walk.Of(p); a.Path != "" {

@@ -179,7 +179,9 @@ func (op *Opener) ResolveIn(ctx context.Context, m Resolved, p names.Path, o Opt
 	case e.Path == p && e.Kind == names.KindFile:
 		return m.Within(e), nil
 	}
-	m.Name, m.Path, m.Size = names.Name(path.Base(string(p))), p, -1
+	m.Name = names.Name(path.Base(string(p)))
+	m.Path = p
+	m.Size = -1
 	return m, nil
 }
 
@@ -200,7 +202,8 @@ func (op *Opener) resolveIgnoringPath(ctx context.Context, w names.What, o lookO
 		return m, err
 	}
 	for _, r := range records {
-		m.Kind, m.Name = cmp.Or(m.Kind, r.Kind), cmp.Or(m.Name, r.Share.Name)
+		m.Kind = cmp.Or(m.Kind, r.Kind)
+		m.Name = cmp.Or(m.Name, r.Share.Name)
 		m.origin.Scope = r.ScopeOfCopies()
 	}
 	if m.Kind != "" {
@@ -228,7 +231,9 @@ func (op *Opener) resolveIgnoringPath(ctx context.Context, w names.What, o lookO
 	err = e.downloadUntil(ctx, o.stallMax(), func() bool { return e.about.Kind != "" })
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	m.Kind, m.Name, m.origin.Scope = e.about.Kind, cmp.Or(m.Name, e.about.Name), e.about.Scope
+	m.Kind = e.about.Kind
+	m.Name = cmp.Or(m.Name, e.about.Name)
+	m.origin.Scope = e.about.Scope
 	if e.guessed && o.Path != "" {
 		m.Kind = names.KindDir // the user knows a path in it
 	}
@@ -292,7 +297,9 @@ func (op *Opener) openContent(ctx context.Context, m Resolved, o Options) (*Read
 	r := &Reader{opener: op, ctx: ctx, name: m.Name, id: m.ID, index: -1, stallMax: o.stallMax(), origin: m.origin, kind: m.Kind}
 	h, outboard, err := op.openLocal(ctx, m.ID)
 	if err == nil {
-		r.here, r.size, r.outboard = h, h.Size(), outboard
+		r.size = h.Size()
+		r.here = h
+		r.outboard = outboard
 	} else if err = r.joinCacheEntry(); err != nil {
 		r.Close()
 		return nil, err

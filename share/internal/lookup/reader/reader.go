@@ -166,7 +166,8 @@ func (r *Reader) joinCacheEntry() error {
 	e.addOriginAndRestrict(r.origin)
 	e.mu.Lock()
 	if e.about.Kind == "" {
-		e.about.Kind, e.about.Name = r.kind, r.name
+		e.about.Kind = r.kind
+		e.about.Name = r.name
 	}
 	e.readers[r] = -1
 	e.mu.Unlock()
@@ -175,7 +176,8 @@ func (r *Reader) joinCacheEntry() error {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	r.size, r.outboard = e.live.Size(), e.live.Outboard()
+	r.size = e.live.Size()
+	r.outboard = e.live.Outboard()
 	return nil
 }
 
@@ -336,7 +338,8 @@ func (r *Reader) ReadAt(p []byte, offset int64) (n int, err error) {
 		return 0, err
 	}
 	defer r.pool.releaseReader(place)
-	place.ctx, place.at = ctx, offset
+	place.ctx = ctx
+	place.at = offset
 	n, err = io.ReadFull(place, p)
 	if err == io.ErrUnexpectedEOF {
 		err = io.EOF

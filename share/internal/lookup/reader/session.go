@@ -115,7 +115,8 @@ func (e *cacheEntry) runSession(ctx context.Context, s *session) {
 	}
 	s.stop(nil)
 	e.mu.Lock()
-	s.err, s.fetch = err, nil
+	s.err = err
+	s.fetch = nil
 	e.session = nil
 	close(s.done)
 	e.mu.Unlock()
@@ -217,7 +218,9 @@ func (e *cacheEntry) stopSessionWhenIdle(ctx context.Context, s *session) {
 // onSources between these steps, when the search may still be running.
 func (e *cacheEntry) downloadForReaders(ctx context.Context, sources *fetch.SourceSet, s *session, onSources func()) error {
 	e.mu.Lock()
-	h, about, live := e.origin, e.about, e.live
+	h := e.origin
+	about := e.about
+	live := e.live
 	e.mu.Unlock()
 	if err := e.findSourcesAndKind(ctx, sources, h, about); err != nil {
 		return err
@@ -265,7 +268,8 @@ func (e *cacheEntry) setKind(kind names.Kind, name names.Name) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.about.Kind == "" {
-		e.about.Kind, e.guessed = cmp.Or(kind, names.KindFile), kind == ""
+		e.about.Kind = cmp.Or(kind, names.KindFile)
+		e.guessed = kind == ""
 	}
 	e.about.Name = cmp.Or(e.about.Name, name)
 	e.changed.Ring()

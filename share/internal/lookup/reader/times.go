@@ -31,7 +31,8 @@ func (r Resolved) WithDates(d report.Dates, peers ...peer.AddrInfo) Resolved {
 
 func readCandidateDates(c resolve.Candidate) report.Dates {
 	m, _ := manifest.Open(c.Envelope, time.Now()) // a pin has no manifest
-	signed, pinned := report.DatesOf(m), c.Original()
+	signed := report.DatesOf(m)
+	pinned := c.Original()
 	return report.Dates{List: cmp.Or(pinned.Attrs, signed.List), Time: cmp.Or(pinned.Modified, signed.Time)}
 }
 

@@ -154,7 +154,12 @@ func (s *search) buildCandidates(which func(peer.ID) bool, tier int) []Candidate
 
 func (k *Candidate) addClaim(publisher peer.ID, c claim) {
 	if m := c.manifest; m.Issued.After(k.manifest.Issued) || k.Name == "" {
-		k.Name, k.Kind, k.Size, k.Note, k.manifest, k.Envelope = m.Name, m.Kind, m.Size, m.Note, m, c.envelope
+		k.Name = m.Name
+		k.Kind = m.Kind
+		k.Size = m.Size
+		k.Note = m.Note
+		k.manifest = m
+		k.Envelope = c.envelope
 		k.Mixed = strings.Join(names.MixedScripts(string(m.Name)), ", ")
 	}
 	k.Scope = report.Both(k.Scope, c.scope)
@@ -163,7 +168,8 @@ func (k *Candidate) addClaim(publisher peer.ID, c claim) {
 		k.present = append(k.present, publisher)
 	}
 	if k.signed == nil {
-		k.signed, k.kinds = map[peer.ID]report.Manifest{}, map[names.Kind]claim{}
+		k.signed = map[peer.ID]report.Manifest{}
+		k.kinds = map[names.Kind]claim{}
 	}
 	k.signed[publisher] = c.manifest
 	if was, ok := k.kinds[c.manifest.Kind]; !ok || c.manifest.Issued.After(was.manifest.Issued) {
@@ -174,7 +180,9 @@ func (k *Candidate) addClaim(publisher peer.ID, c claim) {
 func (k *Candidate) addHolders(c claim) {
 	all := claim{holders: k.Holders, via: k.via, networks: k.networks}
 	all.mergeHolders(c)
-	k.Holders, k.via, k.networks = all.holders, all.via, all.networks
+	k.Holders = all.holders
+	k.via = all.via
+	k.networks = all.networks
 }
 
 // compareCandidates sorts the most trusted candidates first. Of two equally trusted candidates, a reachable

@@ -15,13 +15,17 @@ import (
 // resolveByChosenPublisher resolves a name for which the user has chosen a publisher before. It returns false if the
 // request also contains an ID prefix, and this publisher has no content with this prefix under the name.
 func (s *tierSearch) resolveByChosenPublisher(f *Outcome, choice report.Choice) (decided bool, err error) {
-	s.search.trail.Note("trust book", func(e *report.Tried) { e.Count, e.Issued = 1, choice.Since })
+	s.search.trail.Note("trust book", func(e *report.Tried) {
+		e.Count = 1
+		e.Issued = choice.Since
+	})
 	of := func(p peer.ID) bool { return p == choice.Publisher }
 	now := s.search.buildCandidates(of, report.TierBook)
 	q := s.search.publisherInquiryResult(choice.Publisher)
 	if len(now) == 0 && !q.answered {
 		<-s.strangers // wait for the other peers, because one of them may have the publisher's manifest
-		now, q = s.search.buildCandidates(of, report.TierBook), s.search.publisherInquiryResult(choice.Publisher)
+		now = s.search.buildCandidates(of, report.TierBook)
+		q = s.search.publisherInquiryResult(choice.Publisher)
 	}
 	f.choice = &choice
 	var successors []Candidate
@@ -107,14 +111,16 @@ func (s *tierSearch) lastDownloadedOrChosen(f *Outcome, choice report.Choice, q 
 		return nil, nil
 	}
 	held.Tier = report.TierBook
-	why, key := "no longer publishes it", ""
+	why := "no longer publishes it"
+	key := ""
 	switch {
 	case s.search.firstUnwithdrawnSeq(choice.Publisher) > 0:
 		why = "has withdrawn it"
 	case s.search.hasEditedFile(choice.Publisher):
 		why = "has changed or moved the file, and has not shared it again"
 	case !q.answered:
-		why, key = "is unreachable", report.KeyPublisherAbsent
+		why = "is unreachable"
+		key = report.KeyPublisherAbsent
 	}
 	f.noteEarlierVersion(key, report.Sentencef("%s %s: using the version of %s", s.trust.Mention(choice.Publisher), why, held.knownSince.Local().Format(time.DateOnly)))
 	return []Candidate{*held}, nil
@@ -175,7 +181,8 @@ func (s *tierSearch) reconcileWithTrustedSources(f *Outcome, choice report.Choic
 	switch {
 	case !differ:
 	case s.options.AcceptChange:
-		f.Candidates, f.choice = above, nil
+		f.Candidates = above
+		f.choice = nil
 	default:
 		f.conflict = report.Sentencef("the content chosen on %s from %s now differs from the one of %s",
 			choice.Since.Local().Format(time.DateOnly), s.trust.Mention(choice.Publisher), s.describeSource(above[0]))

@@ -18,7 +18,10 @@ import (
 type IndexFunc func(ctx context.Context, group string, name names.Name) ([]report.Indexed, error)
 
 // SetIndex implements Library.SetIndex of package share.
-func (r *Resolver) SetIndex(fn IndexFunc, any func() bool) { r.index, r.indexed = fn, any }
+func (r *Resolver) SetIndex(fn IndexFunc, any func() bool) {
+	r.index = fn
+	r.indexed = any
+}
 
 // FindSealed finds a sealed content by the ID of its plain bytes.
 func (r *Resolver) FindSealed(ctx context.Context, id content.ID) (e report.Indexed, ok bool) {
@@ -86,7 +89,10 @@ func (r *Resolver) searchGroups(ctx context.Context, w names.What, m *report.Met
 	if w.Group == "" {
 		source = "groups"
 	}
-	trail.Note(source, func(e *report.Tried) { e.Count, e.Error = len(found), report.ErrorText(err) })
+	trail.Note(source, func(e *report.Tried) {
+		e.Error = report.ErrorText(err)
+		e.Count = len(found)
+	})
 	if err == nil && len(found) == 0 {
 		err = fmt.Errorf("%q: no group of this device has it: %w", names.Escape(w.String()), report.ErrNotFound)
 	}

@@ -25,9 +25,13 @@ func (k Candidate) As(kind names.Kind) Candidate {
 	if k.Kind == kind {
 		return k
 	}
-	k.Kind, k.Size, k.Envelope = kind, -1, node.Envelope{}
+	k.Kind = kind
+	k.Size = -1
+	k.Envelope = node.Envelope{}
 	if c, ok := k.kinds[kind]; ok {
-		k.Size, k.manifest, k.Envelope = c.manifest.Size, c.manifest, c.envelope
+		k.Size = c.manifest.Size
+		k.manifest = c.manifest
+		k.Envelope = c.envelope
 	}
 	return k
 }
@@ -55,7 +59,9 @@ func (q *Request) askOthersWhetherDir(ctx context.Context, c *Candidate, asked m
 			asked[s.Peer()] = true
 			other := Candidate{ID: c.ID, Size: -1}
 			if known, _, _ := q.fillCandidateFromSource(ctx, &other, s); known && other.Kind == names.KindDir {
-				c.Name, c.Kind, c.Envelope = other.Name, names.KindDir, other.Envelope
+				c.Name = other.Name
+				c.Kind = names.KindDir
+				c.Envelope = other.Envelope
 				return
 			}
 		}
@@ -155,7 +161,9 @@ func (q *Request) AskKind(ctx context.Context, c *Candidate) error {
 	asked := map[peer.ID]bool{}
 	var busy, silent []peer.ID // sources that have refused to answer now, and those that have not answered
 	failures := map[peer.ID]error{}
-	answered, unsure, rounds := false, error(nil), 0
+	answered := false
+	unsure := error(nil)
+	rounds := 0
 	for {
 		live, more, change := q.sources.Current()
 		held := names.Kind("")
@@ -213,7 +221,8 @@ func (q *Request) AskKind(ctx context.Context, c *Candidate) error {
 			for _, p := range again {
 				delete(asked, p)
 			}
-			busy, silent = nil, nil
+			busy = nil
+			silent = nil
 			chans.Await(ctx, time.After(fetch.BusyRetry))
 			continue
 		}

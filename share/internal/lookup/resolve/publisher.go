@@ -69,7 +69,10 @@ func (s *search) askPublisher(ctx context.Context, p peer.ID) (q inquiry) {
 		key := "record of " + p.String()
 		s.trail.Note(key, func(e *report.Tried) { e.Found = report.FoundDHT })
 		manifest.FindRecord(record, s.resolver.Node, p, s.name, func(w manifest.NameRecord) {
-			s.trail.Note(key, func(t *report.Tried) { t.Count, t.Issued = t.Count+1, w.Manifest.Issued })
+			s.trail.Note(key, func(t *report.Tried) {
+				t.Count++
+				t.Issued = w.Manifest.Issued
+			})
 			if w.Withdrawn {
 				s.recordWithdrawal(p, w.Manifest.Seq)
 			} else {
@@ -125,7 +128,8 @@ func (s *search) greetAndFindNeighbor(ctx context.Context, p peer.ID) (addrs []m
 func (s *search) markAnsweredIfCurrent(p peer.ID) (current bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	known, own := s.newest[p], s.itself[p]
+	known := s.newest[p]
+	own := s.itself[p]
 	if len(known) > 0 && (len(own) == 0 || own[0].manifest.Seq < known[0].manifest.Seq) {
 		return false
 	}
@@ -138,7 +142,8 @@ func (s *search) markAnsweredIfCurrent(p peer.ID) (current bool) {
 func (s *search) isAnswerOlderThanRecord(p peer.ID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	known, own := s.newest[p], s.itself[p]
+	known := s.newest[p]
+	own := s.itself[p]
 	return len(known) > 0 && len(own) > 0 && own[0].manifest.Seq < known[0].manifest.Seq
 }
 

@@ -112,7 +112,8 @@ func (s *search) startSearchDeadlines(ctx context.Context) (strangers context.Co
 	strangers, cancel := context.WithCancel(ctx)
 	lan, lanEnd := context.WithCancel(strangers)
 	finding, findingEnd := context.WithCancel(lan)
-	s.lan, s.finding = lan, finding
+	s.lan = lan
+	s.finding = finding
 
 	s.first = sync.OnceFunc(func() { patience.AfterFunc(s.resolver.AfterFirst, cancel) })
 	s.onClaim = sync.OnceFunc(func() {
@@ -292,7 +293,8 @@ func (s *search) resetReportAndAskedPeers() (before report.SearchReport) {
 
 	before = s.report
 	s.report = report.SearchReport{}
-	s.wide.named, s.near.named = 0, 0
+	s.wide.named = 0
+	s.near.named = 0
 	s.asked = map[peer.ID]*question{}
 	s.providers = map[peer.ID]bool{}
 	return before

@@ -119,7 +119,9 @@ func (r *Resolver) Search(ctx context.Context, w names.What, o FindOptions, m *r
 // searchTiers is one round of Search.
 func (r *Resolver) searchTiers(ctx context.Context, w names.What, o FindOptions, trust report.Trust, round fetch.Round, trail *report.Trail) (_ *Outcome, err error) {
 	s := r.newSearch(w.Name, round.Meter, trail)
-	s.prefix, s.from, s.peers = w.Prefix, o.From, slices.Concat(o.Peers, w.Peers)
+	s.prefix = w.Prefix
+	s.from = o.From
+	s.peers = slices.Concat(o.Peers, w.Peers)
 	t := &tierSearch{resolver: r, search: s, what: w, options: o, trust: trust,
 		groups: make(chan struct{}), known: make(chan struct{}), strangers: make(chan struct{})}
 	f := &Outcome{work: t}
@@ -346,7 +348,8 @@ func (s *tierSearch) addFriendAnswers(f *Outcome) (missing []report.Friend, err 
 	f.Candidates = s.search.buildCandidates(func(p peer.ID) bool { return s.trust.Petname(p) != "" }, report.TierFriends)
 	for _, friend := range s.trust.Friends {
 		says := slices.ContainsFunc(f.Candidates, func(c Candidate) bool { return slices.Contains(c.Publishers, friend.Peer) })
-		q, refused := s.search.publisherInquiryResult(friend.Peer), s.search.hasOnlyOlderVersions(friend.Peer)
+		q := s.search.publisherInquiryResult(friend.Peer)
+		refused := s.search.hasOnlyOlderVersions(friend.Peer)
 		if says || (q.answered && !refused) || !slices.Contains(s.search.known, friend.Peer) {
 			continue
 		}
@@ -360,9 +363,11 @@ func (s *tierSearch) addFriendAnswers(f *Outcome) (missing []report.Friend, err 
 			}
 			continue
 		}
-		why, key := "is unreachable", report.KeyPublisherAbsent
+		why := "is unreachable"
+		key := report.KeyPublisherAbsent
 		if refused {
-			why, key = "offers an older version", ""
+			why = "offers an older version"
+			key = ""
 		}
 		f.noteEarlierVersion(key, report.Sentencef("%s %s: using the version downloaded on %s",
 			s.trust.Mention(friend.Peer), why, held.knownSince.Local().Format(time.DateOnly)))

@@ -35,7 +35,8 @@ func (s *search) dialAndAsk(ctx context.Context, p peer.AddrInfo, where string, 
 	var manifests []report.Manifest
 	var reached node.Via
 	end, err := manifest.Ask(ctx, s.searcher.Node, p, request, func(m report.Manifest, _ node.Envelope, how manifest.Provenance) error {
-		manifests, reached = append(manifests, m), how.Via
+		manifests = append(manifests, m)
+		reached = how.Via
 		return nil
 	})
 	s.trail.Reached(s.searcher.Node, p.ID, reached, err)

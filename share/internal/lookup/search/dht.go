@@ -65,9 +65,11 @@ func searchKeys(alternatives [][]string) (keys []searchKey) {
 		}
 		return keys
 	}
-	words, count := alternatives[0], lookupWordsMax
+	words := alternatives[0]
+	count := lookupWordsMax
 	for _, p := range names.QueryPairs(words) {
-		keys, count = append(keys, searchKey{key: p.Key(), pair: true, closest: closestFirst}), lookupPairWords
+		keys = append(keys, searchKey{key: p.Key(), pair: true, closest: closestFirst})
+		count = lookupPairWords
 	}
 	for _, w := range words[:min(len(words), count)] {
 		k := searchKey{key: names.WordKey(w), closest: closestFirst}
@@ -89,7 +91,8 @@ func (s *search) askDHT(ctx context.Context, g *sync.WaitGroup) {
 	}
 	s.meter.Begin(report.PhaseDHT, 0)
 	s.mu.Lock()
-	s.report.DHT, s.report.DHTPeers = true, s.searcher.Node.DHTPeers()
+	s.report.DHTPeers = s.searcher.Node.DHTPeers()
+	s.report.DHT = true
 	s.mu.Unlock()
 	alternatives := s.keyWordSets()
 	keys := searchKeys(alternatives)
@@ -202,7 +205,8 @@ func (s *search) findAndAskProviders(ctx context.Context, key searchKey, all *pr
 		k := all.recordProvider(p, key.pair)
 		now := all.isLikelyMatch(k) && !s.asked[p.ID] && s.networks[claimedNetwork(p)] == 0 && s.budget.reservePeerQuery()
 		if now {
-			k.taken, s.asked[p.ID] = true, true
+			k.taken = true
+			s.asked[p.ID] = true
 			s.networks[claimedNetwork(p)]++
 		}
 		s.mu.Unlock()

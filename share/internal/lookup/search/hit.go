@@ -55,10 +55,12 @@ type peerReport struct {
 
 func (h *hit) addReport(t peerReport) {
 	m := t.manifest
-	h.Kind, h.Size = cmp.Or(h.Kind, m.Kind), m.Size
+	h.Kind = cmp.Or(h.Kind, m.Kind)
+	h.Size = m.Size
 	h.Tier = min(h.Tier, t.tier)
 	if m.Note != "" && (h.Note == "" || t.tier < h.noteTier) {
-		h.Note, h.noteTier = m.Note, t.tier
+		h.Note = m.Note
+		h.noteTier = t.tier
 	}
 	if h.Watched == nil || (m.Watched != nil && *m.Watched) {
 		h.Watched = m.Watched
@@ -146,7 +148,8 @@ func (h *hit) clone() hit {
 	c := *h
 	c.Words, c.Publishers, c.Where = slices.Clone(h.Words), slices.Clone(h.Publishers), slices.Clone(h.Where)
 	c.holders, c.networks = slices.Clone(h.holders), slices.Clone(h.networks)
-	c.names, c.versions = nil, nil
+	c.names = nil
+	c.versions = nil
 	return c
 }
 

@@ -180,7 +180,8 @@ func (s *search) addEntries(holder peer.ID, where string, publisher peer.ID, dir
 			h.Size = -1
 		}
 		if group, isPinned := strings.CutPrefix(where, whereGroup); isPinned {
-			h.Tier, h.Publishers = report.TierGroups, []peer.ID{}
+			h.Tier = report.TierGroups
+			h.Publishers = []peer.ID{}
 			h.Inside.What = wordForPin(group, h.Inside.Folder) + "/" + string(e.Path)
 		} else {
 			h.Inside.What = s.searcher.WordFor(*h.Inside, publisher == holder && !dir.HasNamesake, s.trust)
@@ -214,7 +215,9 @@ func (s *search) mergeEntries(h, later report.Hit) report.Hit {
 	for _, p := range h.Publishers {
 		networks[node.NetworkOf(s.searcher.Node.AddrOf(p))] = true
 	}
-	h.Networks, h.Tier, h.Verified = len(networks), min(h.Tier, later.Tier), h.Verified || later.Verified
+	h.Networks = len(networks)
+	h.Tier = min(h.Tier, later.Tier)
+	h.Verified = h.Verified || later.Verified
 	return h
 }
 

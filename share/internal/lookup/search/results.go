@@ -82,7 +82,8 @@ func (s *search) addGroupHit(pin report.Indexed) {
 		return
 	}
 
-	h.Kind, h.Size = pin.Kind, pin.Size
+	h.Kind = pin.Kind
+	h.Size = pin.Size
 	h.Tier = min(h.Tier, report.TierGroups)
 	h.Where = appendIfNew(h.Where, whereGroup+pin.Group)
 	if h.Name == "" {

@@ -65,7 +65,8 @@ func (in *Interpreter) findHere(ctx context.Context, matches func(listedShare) b
 // listOthers returns the newest shares of the peers in the request and of the neighbors. The caller must not change the result.
 func (q *inquiry) listOthers(ctx context.Context) []listedShare {
 	if !q.hasAsked {
-		q.listed, q.hasAsked = q.fetchLists(ctx, slices.Concat(q.options.Peers, q.awaitNeighbors(ctx))), true
+		q.listed = q.fetchLists(ctx, slices.Concat(q.options.Peers, q.awaitNeighbors(ctx)))
+		q.hasAsked = true
 	}
 	return q.listed
 }

@@ -75,7 +75,8 @@ func (q *inquiry) interpretOnDevice(ctx context.Context, m report.Meaning, alias
 		m.What.Publisher = listed[0].Publisher
 		doubt = report.Sentencef("%s, which has the file from %s", doubt, trust.Mention(m.What.Publisher))
 	}
-	m.Doubt, m.DoubtParts = doubt.String(), doubt
+	m.Doubt = doubt.String()
+	m.DoubtParts = doubt
 	m.Publisher = m.What.Publisher
 	if q.options.Strict {
 		return report.Meaning{}, &report.DoubtError{Meaning: m, Device: alias}

@@ -51,7 +51,8 @@ func (in *Interpreter) hasOwnName(text string) bool {
 // checkSearchable refuses a name that may be secret, unless it is known as a name. Reading the lists of other peers tells
 // them nothing about the text.
 func (q *inquiry) checkSearchable(ctx context.Context, m report.Meaning) error {
-	w, refusal := m.What, refusals[names.FindSecret(string(m.What.Name))]
+	w := m.What
+	refusal := refusals[names.FindSecret(string(m.What.Name))]
 	if refusal == nil || w.Group != "" { // only the group is asked for its names
 		return nil
 	}

@@ -117,7 +117,8 @@ func (s *shownShares) list() (shares []listedShare) {
 func (s *shownShares) dropOldRows() {
 	if !s.isLoaded && s.file != "" {
 		saved, _ := osfile.LoadJSON[shownFile](s.file, shownBytesMax) // a damaged file is set aside, and reported then
-		s.rows, s.isLoaded = saved.Rows, true
+		s.rows = saved.Rows
+		s.isLoaded = true
 	}
 	s.rows = slices.DeleteFunc(s.rows, func(r shownRow) bool { return time.Since(r.At).Abs() > shownLife })
 }

@@ -121,7 +121,8 @@ func (x *Exchange) Finish(remote []byte) (*Keys, error) {
 	if !x.initiator {
 		a, b = b, a
 	}
-	toldA, toldB := appendLengthValue(nil, a, x.in.Initiator), appendLengthValue(nil, b, x.in.Responder)
+	toldA := appendLengthValue(nil, a, x.in.Initiator)
+	toldB := appendLengthValue(nil, b, x.in.Responder)
 	keys := &Keys{Session: sha512.Sum512(bytes.Join([][]byte{
 		appendLengthValue(nil, []byte(suiteKey), x.in.Session, k), toldA, toldB}, nil))}
 	macKey := sha512.Sum512(bytes.Join([][]byte{[]byte(suiteMAC), x.in.Session, keys.Session[:]}, nil))

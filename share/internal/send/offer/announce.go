@@ -55,7 +55,8 @@ func (s codedOffer) keepAnnouncingCode(ctx context.Context) {
 	defer public.Wait()
 	public.Go(func() { s.keepAnnouncingInIPFS(ctx) })
 	public.Go(func() { s.hostInMainline(ctx) })
-	n, keys := s.desk.cfg.Node, codeNumberDHTKeys(s.snapshotOffer().parseCode())
+	keys := codeNumberDHTKeys(s.snapshotOffer().parseCode())
+	n := s.desk.cfg.Node
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: announceSoon, Max: announceEvery}, n.NextChange) {
 		bounded, cancel := context.WithTimeout(ctx, announceMax)
 		sent := 0

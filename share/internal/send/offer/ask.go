@@ -163,12 +163,14 @@ func (d *Desk) RequestItems(ctx context.Context, o report.Offer, hashed func(byt
 		return nil, err
 	}
 	var answered, told time.Time // time of the last answer, and when hashed was last called
-	last, moved := int64(-1), time.Time{}
+	last := int64(-1)
+	moved := time.Time{}
 	for {
 		items, err := d.requestItems(ctx, o, opTake, func(bytes int64) error {
 			answered = time.Now()
 			if bytes != last {
-				last, moved = bytes, answered
+				last = bytes
+				moved = answered
 			}
 			if answered.Sub(moved) >= itemsWait {
 				return errStuck

@@ -118,7 +118,8 @@ func (d *Desk) describeOffer(ctx context.Context, o *sentOffer, number string, c
 	select {
 	case items := <-unchanged:
 		if len(items) == o.Count {
-			h.Items, h.Size = items, SumSizes(items)
+			h.Items = items
+			h.Size = SumSizes(items)
 		}
 	case <-ctx.Done():
 	}

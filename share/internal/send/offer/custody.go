@@ -93,9 +93,13 @@ func (s custody) downloadFiles(ctx context.Context) {
 		if ctx.Err() != nil || !d.evaluateUnderLock(s.lacksFiles) {
 			return
 		}
-		problem, key, level := "", "", slog.LevelDebug
+		problem := ""
+		key := ""
+		level := slog.LevelDebug
 		if errors.Is(err, report.ErrNoSpace) {
-			problem, key, level = "no space left", "no_space", slog.LevelWarn
+			problem = "no space left"
+			key = "no_space"
+			level = slog.LevelWarn
 		}
 		d.cfg.Log.Log(ctx, level, "store a sealed offer", "peer", s.From, "err", err)
 		s.setProblem(problem, key)
@@ -114,10 +118,13 @@ func (d *Desk) answerDepositRequest(p peer.ID, m message) message {
 			return c.makeDepositConfirmation()
 		}
 	}
-	count, size, missing := 0, int64(0), int64(0)
+	count := 0
+	size := int64(0)
+	missing := int64(0)
 	for _, s := range d.store.Sent {
 		if c, ok := s.asKind().(custody); ok && s.State.Open() {
-			count, size = count+1, size+s.Size
+			count++
+			size += s.Size
 			if c.lacksFiles() {
 				missing += s.Size
 			}
@@ -166,12 +173,17 @@ func (d *Desk) parseSealedOffer(p peer.ID, m message) (*sentOffer, error) {
 		return nil, errors.New("the sealed files have another size")
 	}
 	st := &sealedFiles{Note: m.Offer.Sealed, Verifier: m.Verifier, Items: o.Items}
-	o.From, o.Holder, o.Code, o.Left, o.Items = p, d.cfg.Node.ID(), m.Number, m.Receivers, nil
+	o.From = p
+	o.Holder = d.cfg.Node.ID()
+	o.Code = m.Number
+	o.Left = m.Receivers
+	o.Items = nil
 	if l := m.Longer; l != nil && l.Note != "" && d.cfg.Node.HasIPFS() {
 		if !isSealedCode(l.Number, l.Verifier) || l.Number == m.Number || (names.Code{Number: l.Number}).ShortNumber() != m.Number || len(l.Note) > twoNotesMax {
 			return nil, errors.New("the longer code does not belong to the offer")
 		}
-		st.Longer, o.Code = l, l.Number
+		st.Longer = l
+		o.Code = l.Number
 	}
 	return &sentOffer{Offer: o, Stored: st, Keep: true, HideNumber: m.Longer != nil && st.Longer == nil, clock: time.Now()}, nil
 }
@@ -195,7 +207,8 @@ func (d *Desk) withArrivingSealedOffer(id string, fn func(custody) error) error 
 func (d *Desk) RecordProgress(id string, bytes int64) {
 	d.withArrivingSealedOffer(id, func(s custody) error {
 		if bytes > s.arrived {
-			s.arrived, s.given = bytes, time.Now()
+			s.arrived = bytes
+			s.given = time.Now()
 		}
 		return nil
 	})
@@ -215,7 +228,9 @@ func (d *Desk) AdmitStored(id string, items []report.OfferItem) error {
 // MarkStored records that all files of a sealed offer are here, so that its code works from now on.
 func (d *Desk) MarkStored(id string, paths []string) error {
 	return d.withArrivingSealedOffer(id, func(s custody) error {
-		s.Paths, s.Problem, s.ProblemKey = paths, "", ""
+		s.Paths = paths
+		s.Problem = ""
+		s.ProblemKey = ""
 		err := d.saveOffers()
 		if err != nil { // the sender must keep its files until this is stored
 			s.Paths = nil

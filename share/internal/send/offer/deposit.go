@@ -64,7 +64,8 @@ func (s deposit) run(ctx context.Context) {
 // offer has just ended.
 func (s deposit) newDeliveryMessage() message {
 	now := s.snapshotOffer()
-	f, number := now.Stored, now.parseCode().ShortNumber()
+	f := now.Stored
+	number := now.parseCode().ShortNumber()
 	if f == nil {
 		return message{}
 	}
@@ -97,7 +98,8 @@ func (s deposit) finishOnHolderReport(ctx context.Context) {
 			return
 		}
 		if time.Since(begun) > pushMin { // the stream has lasted, so the holder is online
-			attempt.Pause, attempt.Next = pushMin, 2*pushMin
+			attempt.Pause = pushMin
+			attempt.Next = 2 * pushMin
 		}
 	}
 }
@@ -110,7 +112,8 @@ func (s deposit) endEarly(ctx context.Context) error {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		if s.Untold {
-			s.Problem, s.ProblemKey = "the device that stores it can't be reached yet, so the code may still work", "offer.holder_away"
+			s.Problem = "the device that stores it can't be reached yet, so the code may still work"
+			s.ProblemKey = "offer.holder_away"
 			d.saveOffers()
 		}
 		return err
@@ -131,7 +134,9 @@ func (s deposit) withdrawOffer(ctx context.Context) {
 		if _, err := d.askPeer(ctx, s.Holder, s.newEndMessage()); err == nil || d.evaluateUnderLock(s.hasExpired) {
 			d.mu.Lock()
 			defer d.mu.Unlock()
-			s.Untold, s.Problem, s.ProblemKey = false, "", ""
+			s.Untold = false
+			s.Problem = ""
+			s.ProblemKey = ""
 			d.saveOffers()
 			return
 		}
@@ -212,7 +217,9 @@ func (h *Handover) SealNote(note seal.Note) error {
 	keys, longerKeys := seal.KeysOfCode(code), seal.KeysOfCode(longer)
 	text, err := note.Seal(keys.Note)
 	longerText, longerErr := note.Seal(longerKeys.Note)
-	h.Offer.Code, h.Note, h.Verifier = code.String(), text, keys.Verifier
+	h.Offer.Code = code.String()
+	h.Note = text
+	h.Verifier = keys.Verifier
 	h.Longer = (&longerCode{longer.Number, longerKeys.Verifier, longerText})
 	if len(text) > twoNotesMax {
 		h.Longer = &longerCode{}
@@ -231,7 +238,9 @@ var ErrNumberUsed = errors.New("the number of the code is in use")
 // caller can try another code or another holder.
 func (d *Desk) LeaveWithHolder(ctx context.Context, l Handover) (report.Offer, error) {
 	s := deposit{directOffer{d.newSentOffer(l.Offer, l.Paths)}}
-	s.To, s.Sealed, s.Stored = s.Holder, true, &sealedFiles{l.Note, l.Verifier, l.Items, l.Longer}
+	s.To = s.Holder
+	s.Sealed = true
+	s.Stored = &sealedFiles{l.Note, l.Verifier, l.Items, l.Longer}
 	m := s.newDeliveryMessage() // now, because Run may deliver the offer as soon as it is in the book
 	d.mu.Lock()
 	err := d.addSentOffer(s.sentOffer)
@@ -251,7 +260,8 @@ func (d *Desk) LeaveWithHolder(ctx context.Context, l Handover) (report.Offer, e
 		s.removeFromBook()
 		return report.Offer{}, errors.Join(err, d.saveOffers())
 	}
-	s.Keep, s.HolderPages = true, filterBrowserAddrs(answer.Pages)
+	s.HolderPages = filterBrowserAddrs(answer.Pages)
+	s.Keep = true
 	if l.Longer != nil && l.Longer.Note != "" && answer.Number == l.Longer.Number && s.canBeReceived() {
 		s.Code = names.Code{Number: answer.Number, Words: s.parseCode().Words}.String()
 	}

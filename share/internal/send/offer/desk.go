@@ -179,7 +179,8 @@ func (d *Desk) runWhileConditionHolds(ctx context.Context, holds func() bool, wo
 func (d *Desk) watchNeighbors(ctx context.Context) {
 	var known map[peer.ID]bool
 	for all := range d.cfg.Node.WatchNeighbors(ctx) {
-		now, news := map[peer.ID]bool{}, false
+		now := map[peer.ID]bool{}
+		news := false
 		for _, n := range all {
 			now[n.ID] = true
 			news = news || !known[n.ID]
@@ -274,7 +275,8 @@ func (d *Desk) applyOfferDeadlines(now time.Time) (expired []*sentOffer, tick <-
 		case !isDeadlinePassed(end, t.clock, now):
 			waits = append(waits, end.Sub(now))
 		default:
-			t.State, late = report.OfferExpired, true
+			t.State = report.OfferExpired
+			late = true
 		}
 	}
 	if late {

@@ -112,7 +112,8 @@ func (d *Desk) Find(ctx context.Context, code names.Code, peers []peer.AddrInfo,
 		done: cancel, slots: make(chan struct{}, askParallel)}
 	if code.Long() {
 		keys := seal.KeysOfCode(code)
-		f.code.Words, f.note = keys.Verifier, &keys.Note
+		f.code.Words = keys.Verifier
+		f.note = &keys.Note
 		if _, own, err := d.findOfferAndCheckAdmission(code.Number, d.cfg.Node.ID()); err == nil && own.Words == f.code.Words {
 			return report.Offer{}, fmt.Errorf("this device stores the files of the code for others: use the code on another one: %w", report.ErrRefused)
 		}

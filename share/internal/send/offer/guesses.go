@@ -45,7 +45,8 @@ func (s *sentOffer) countWrongCode(p peer.ID, byToken bool) {
 	if byToken {
 		s.TokenTries++
 	} else if s.Tries-s.TokenTries == guessesMax {
-		s.Problem, s.ProblemKey = problemGuessed, "offer.guessed"
+		s.Problem = problemGuessed
+		s.ProblemKey = "offer.guessed"
 	}
 }
 

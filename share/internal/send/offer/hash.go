@@ -59,7 +59,10 @@ func (d *Desk) SetItems(id string, items []report.OfferItem, life time.Duration,
 		s.setItems(items)
 		s.fixFileCounts(items)
 		s.clock = time.Now()
-		s.Hashing, s.Expires, s.Keep, s.items = false, s.clock.Add(life).UTC().Round(0), keep, items
+		s.Hashing = false
+		s.Expires = s.clock.Add(life).UTC().Round(0)
+		s.Keep = keep
+		s.items = items
 		o = s.offerForDisplay()
 		return d.saveOffers()
 	})

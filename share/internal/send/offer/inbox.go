@@ -42,7 +42,8 @@ func (d *Desk) receiveOffer(p peer.ID, h *head) message {
 	answer := message{Alias: d.cfg.Node.Alias()}
 	if t := d.store.findInInbox(o.ID, p); t != nil {
 		if t.State.Open() {
-			t.Expires, t.clock = o.Expires, time.Now()
+			t.Expires = o.Expires
+			t.clock = time.Now()
 		}
 		answer.State = t.State
 		answer.Tally = discloseTally(t.Offer, t.Tally)
@@ -82,7 +83,8 @@ func (d *Desk) receiveOffer(p peer.ID, h *head) message {
 
 // addToInbox records a new offer to this peer. The caller holds d.mu.
 func (d *Desk) addToInbox(t *inboxOffer) error {
-	t.clock, d.store.Inbox = time.Now(), append(d.store.Inbox, t)
+	t.clock = time.Now()
+	d.store.Inbox = append(d.store.Inbox, t)
 	err := d.saveOffers()
 	if err != nil {
 		d.store.Inbox = slices.DeleteFunc(d.store.Inbox, func(other *inboxOffer) bool { return other == t })
@@ -101,7 +103,9 @@ func (d *Desk) inboxRefusalReason(p peer.ID, friend bool) string {
 	if d.cfg.Policy == report.InboxKnown && !friend {
 		return errorNoOffers + " of strangers"
 	}
-	each, strangers, all := 0, 0, 0
+	each := 0
+	strangers := 0
+	all := 0
 	for _, t := range d.store.Inbox {
 		if !t.State.Open() {
 			continue
@@ -156,7 +160,9 @@ func (d *Desk) Accept(id, dir string, always bool) (report.Offer, error) {
 		return report.Offer{}, errNoOffer
 	}
 	t.Seen = t.Seen || t.State == report.OfferWaiting
-	t.State, t.Dir, t.Problem = report.OfferAccepted, dir, ""
+	t.State = report.OfferAccepted
+	t.Dir = dir
+	t.Problem = ""
 	if always && !slices.Contains(d.store.Always, t.From) {
 		d.store.Always = append(d.store.Always, t.From)
 	}
@@ -220,7 +226,8 @@ func (d *Desk) Decline(ctx context.Context, id string) error {
 	default:
 		d.store.Inbox = slices.DeleteFunc(d.store.Inbox, func(other *inboxOffer) bool { return other == t })
 	}
-	o, err := t.Offer, d.saveOffers()
+	err := d.saveOffers()
+	o := t.Offer
 	d.mu.Unlock()
 	if open {
 		d.Refuse(ctx, o)
@@ -277,7 +284,8 @@ func (d *Desk) RecordResult(o report.Offer, state report.OfferState, problem str
 	if t.State != report.OfferAccepted && !late {
 		return fmt.Errorf("no such offer: it is %s", t.State)
 	}
-	t.State, t.Problem = state, problem
+	t.State = state
+	t.Problem = problem
 	t.Tally = tally
 	r = d.store.findSentOffer(t.Request)
 	if r != nil && state == report.OfferDelivered {
@@ -294,7 +302,8 @@ func (d *Desk) AddToInbox(o report.Offer, dir string) (report.Offer, error) {
 	if t := d.store.findInInbox(o.ID, o.From); t != nil {
 		return t.Offer, nil
 	}
-	o.State, o.Dir = report.OfferAccepted, dir
+	o.State = report.OfferAccepted
+	o.Dir = dir
 	if err := d.addToInbox(&inboxOffer{Offer: o, Seen: true, Note: d.notes[makeNoteKey(o)]}); err != nil {
 		return report.Offer{}, err
 	}
@@ -317,7 +326,11 @@ func (d *Desk) decryptOfferDescription(o *report.Offer, key seal.Key, text strin
 	if len(opened.Heads) != o.Count || len(opened.Alias) > aliasMax || len(opened.Text) > report.OfferTextMax {
 		return seal.ErrBadNote
 	}
-	o.Alias, o.Text, o.Holder, o.Items, o.Size = opened.Alias, opened.Text, o.From, nil, 0
+	o.Alias = opened.Alias
+	o.Text = opened.Text
+	o.Holder = o.From
+	o.Items = nil
+	o.Size = 0
 	for _, h := range opened.Heads {
 		o.Items = append(o.Items, report.OfferItem{Name: h.Name, Kind: h.Kind, Size: h.Size})
 		o.Size += h.Size

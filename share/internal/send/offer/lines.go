@@ -96,10 +96,14 @@ func newHead(o report.Offer, alias string) *head {
 	}
 	h := &head{ID: o.ID, Alias: alias, Text: o.Text, Life: o.Expires.Sub(now).Seconds(), Count: o.Count, Size: o.Size}
 	if o.Receive {
-		h.Text, h.Receive, h.Count, h.Size = requestText, true, 0, 0
+		h.Text = requestText
+		h.Receive = true
+		h.Count = 0
+		h.Size = 0
 	}
 	if o.Sync != nil {
-		h.Text, h.Sync = invitationText, o.Sync
+		h.Text = invitationText
+		h.Sync = o.Sync
 	}
 	if o.Max > 0 {
 		h.Max = max(1, o.Max-o.Size)

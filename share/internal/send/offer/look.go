@@ -37,7 +37,8 @@ func (d *Desk) Look(ctx context.Context, id string, fresh bool) (report.Offer, [
 		d.mu.Unlock()
 		return report.Offer{}, nil, errNoOffer
 	}
-	o, items := t.Offer, t.looked
+	o := t.Offer
+	items := t.looked
 	d.mu.Unlock()
 	if o.Count == 0 || (items != nil && !fresh) {
 		return o, items, nil
@@ -59,7 +60,10 @@ func (d *Desk) Narrow(id string, only []names.Path, items []report.OfferItem) er
 	if t == nil || t.State != report.OfferWaiting {
 		return fmt.Errorf("files can be picked only from an offer that waits for an answer: %w", report.ErrRefused)
 	}
-	t.Only, t.Count, t.Size, t.Items = only, len(items), SumSizes(items), items[:min(len(items), report.OfferItemsShown)]
+	t.Items = items[:min(len(items), report.OfferItemsShown)]
+	t.Only = only
+	t.Count = len(items)
+	t.Size = SumSizes(items)
 	return d.saveOffers()
 }
 

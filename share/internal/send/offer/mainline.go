@@ -48,7 +48,8 @@ func (s *sentOffer) recordFailedMeeting(guest peer.ID, why *node.NoRouteError) {
 	isNews := !s.hasAdmitted(guest) && !slices.Contains(s.meetingProblems, why.Key())
 	if s.State.Open() && isNews && !hasOtherProblem {
 		s.meetingProblems = append(s.meetingProblems, why.Key())
-		s.Problem, s.ProblemKey = why.Error(), why.Key()
+		s.Problem = why.Error()
+		s.ProblemKey = why.Key()
 		s.desk.saveOffers()
 	}
 }
@@ -56,7 +57,8 @@ func (s *sentOffer) recordFailedMeeting(guest peer.ID, why *node.NoRouteError) {
 func (s *sentOffer) forgetFailedMeetings() {
 	s.meetingProblems = nil
 	if report.IsFailedMeeting(s.ProblemKey) {
-		s.Problem, s.ProblemKey = "", ""
+		s.Problem = ""
+		s.ProblemKey = ""
 	}
 }
 

@@ -77,7 +77,8 @@ func (d *Desk) RecordChangedPaths(id string, later, missing int64) {
 		if s.LaterFiles == later && s.MissingPaths == missing {
 			return nil
 		}
-		s.LaterFiles, s.MissingPaths = later, missing
+		s.LaterFiles = later
+		s.MissingPaths = missing
 		return d.saveOffers()
 	})
 }

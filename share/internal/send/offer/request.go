@@ -118,7 +118,9 @@ func (r request) acceptOffer(o *report.Offer) (refusal string) {
 	case fault != "":
 		return fault
 	}
-	o.State, o.Dir, o.Request = report.OfferAccepted, r.Dir, r.ID
+	o.State = report.OfferAccepted
+	o.Dir = r.Dir
+	o.Request = r.ID
 	r.Count += o.Count
 	t := r.findReceiver(o.From)
 	t.State, t.At, t.Alias = report.OfferAccepted, makeTimestamp(), cmp.Or(names.Escape(o.Alias), t.Alias)
@@ -145,7 +147,8 @@ func (d *Desk) Admit(o report.Offer, items []report.OfferItem) (end func(arrived
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	t, r := d.store.findInInbox(o.ID, o.From), d.store.findSentOffer(o.Request)
+	t := d.store.findInInbox(o.ID, o.From)
+	r := d.store.findSentOffer(o.Request)
 	if t == nil || t.State != report.OfferAccepted {
 		return nil, errNoOffer
 	}
@@ -195,7 +198,8 @@ func (d *Desk) AdmitEntries(o report.Offer, entries int) error {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	t, r := d.store.findInInbox(o.ID, o.From), d.store.findSentOffer(o.Request)
+	t := d.store.findInInbox(o.ID, o.From)
+	r := d.store.findSentOffer(o.Request)
 	if t == nil {
 		return errNoOffer
 	}
@@ -218,7 +222,8 @@ func (s *sentOffer) recordOfferArrival(p peer.ID) (end report.OfferState) {
 		return ""
 	}
 	if t := s.findReceiver(p); t != nil && len(s.listOpenOffers(p)) == 0 {
-		t.State, t.At = report.OfferDelivered, makeTimestamp()
+		t.State = report.OfferDelivered
+		t.At = makeTimestamp()
 	}
 	if s.Left > 0 || s.hasUnfinishedReceiver() {
 		return ""

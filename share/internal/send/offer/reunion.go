@@ -69,7 +69,8 @@ func (d *Desk) KeepMeetingSender(ctx context.Context, o report.Offer) (stop func
 
 // keepMeetingReceiver is KeepMeetingSender for an offer that answers a request. Later offers to that peer don't use the code.
 func (s directOffer) keepMeetingReceiver(ctx context.Context) {
-	d, use := s.desk, codeUse{maker: s.To}
+	d := s.desk
+	use := codeUse{maker: s.To}
 	d.mu.Lock()
 	code, ok := d.usedCodes[use]
 	delete(d.usedCodes, use)

@@ -193,7 +193,8 @@ func NewID() string { return strings.ToLower(rand.Text()[:16]) }
 // If the field Hashing is set, the items have no IDs yet, and receivers wait until the caller has called SetItems.
 func (d *Desk) Create(o report.Offer, paths []string, keep bool) (report.Offer, error) {
 	s := d.newSentOffer(o, paths)
-	s.Keep, s.HideNumber = keep, !d.cfg.Node.HasIPFS()
+	s.HideNumber = !d.cfg.Node.HasIPFS()
+	s.Keep = keep
 	s.setItems(o.Items)
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -208,13 +209,18 @@ func (d *Desk) Create(o report.Offer, paths []string, keep bool) (report.Offer, 
 }
 
 func (d *Desk) newSentOffer(o report.Offer, paths []string) *sentOffer {
-	o.ID, o.From, o.State = cmp.Or(o.ID, NewID()), d.cfg.Node.ID(), report.OfferWaiting
-	o.Made, o.Expires = makeTimestamp(), o.Expires.UTC().Round(0)
+	o.ID = cmp.Or(o.ID, NewID())
+	o.From = d.cfg.Node.ID()
+	o.State = report.OfferWaiting
+	o.Made = makeTimestamp()
+	o.Expires = o.Expires.UTC().Round(0)
 	return &sentOffer{Offer: o, Paths: paths, Folder: o.Sync, OfLink: o.ForLink, desk: d, clock: time.Now()}
 }
 
 func (s *sentOffer) setItems(items []report.OfferItem) {
-	s.Count, s.Size, s.Items = len(items), SumSizes(items), items[:min(len(items), report.OfferItemsShown)]
+	s.Items = items[:min(len(items), report.OfferItemsShown)]
+	s.Count = len(items)
+	s.Size = SumSizes(items)
 	if !s.Hashing {
 		s.fixFileCounts(items)
 	}
@@ -229,7 +235,8 @@ func SumSizes(items []report.OfferItem) (size int64) {
 
 // addSentOffer records a new offer. The caller holds d.mu.
 func (d *Desk) addSentOffer(s *sentOffer) error {
-	s.desk, d.store.Sent = d, append(d.store.Sent, s)
+	s.desk = d
+	d.store.Sent = append(d.store.Sent, s)
 	if err := d.saveOffers(); err != nil {
 		s.removeFromBook()
 		return fmt.Errorf("record the offer: %w", err)
@@ -251,7 +258,8 @@ func (s *sentOffer) recordReceiverState(p peer.ID, alias string, state report.Of
 
 // recordReport is like recordReceiverState, but also stores what m says about the files that p has.
 func (s *sentOffer) recordReport(p peer.ID, m message) {
-	alias, state := m.Alias, m.State
+	alias := m.Alias
+	state := m.State
 	s.changeAndMaybeFinish(func() (end report.OfferState) {
 		if !s.State.Open() || (!s.hasReceiver(p) && !(state == report.OfferDelivered && s.keepOrRegainSlot(p))) || !s.mayReceiverReport(state) {
 			return ""
@@ -287,7 +295,8 @@ func setTakerState(t *report.OfferTaker, state report.OfferState) {
 		hadAccepted := t.State == report.OfferAccepted || t.Stopped
 		t.Cancelled = hadAccepted && state == report.OfferDeclined
 		t.Stopped = t.State == report.OfferAccepted && state == report.OfferWaiting && !t.Browsing
-		t.State, t.At = state, makeTimestamp()
+		t.State = state
+		t.At = makeTimestamp()
 	}
 }
 
@@ -296,7 +305,8 @@ func (s *sentOffer) setProblem(problem, key string) {
 	s.desk.mu.Lock()
 	defer s.desk.mu.Unlock()
 	if s.State.Open() && s.Problem != problem {
-		s.Problem, s.ProblemKey = problem, key
+		s.Problem = problem
+		s.ProblemKey = key
 		s.desk.saveOffers()
 	}
 }
@@ -351,17 +361,24 @@ func (s *sentOffer) finishOffer(state report.OfferState) error {
 		return nil
 	}
 	s.reportEnd(state)
-	s.State, s.Stored, s.Hashing = state, nil, false
+	s.State = state
+	s.Stored = nil
+	s.Hashing = false
 	s.FileCounts = nil
 	if s.ProblemKey != keyUnwanted {
-		s.Problem, s.ProblemKey = "", ""
+		s.Problem = ""
+		s.ProblemKey = ""
 	}
 	if state == report.OfferLeft {
 		s.Keep = true
 	} else {
 		s.Code = s.parseCode().Number
 	}
-	s.Paths, s.Withdrawn, s.Shares, s.items, s.Former = nil, nil, nil, nil, nil
+	s.Paths = nil
+	s.Withdrawn = nil
+	s.Shares = nil
+	s.items = nil
+	s.Former = nil
 	err := d.saveOffers()
 	if err == nil {
 		d.RemovePaths(s.ID)
@@ -400,6 +417,7 @@ func (d *Desk) Resume(id string) (report.Offer, error) {
 	if s == nil || s.Suspended.IsZero() {
 		return report.Offer{}, errNoOffer
 	}
-	s.Suspended, s.clock = time.Time{}, time.Now()
+	s.Suspended = time.Time{}
+	s.clock = time.Now()
 	return s.offerForDisplay(), d.saveOffers()
 }

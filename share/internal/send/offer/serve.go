@@ -155,12 +155,14 @@ func sendItems(stream network.Stream, items []report.OfferItem) error {
 // recordList locks desk.mu, and records the list that p gets. It also records a problem if some items can't be sent any more,
 // so that the sender can put them back.
 func (s *sentOffer) recordList(p peer.ID, items []report.OfferItem) {
-	problem, key := "", ""
+	problem := ""
+	key := ""
 	if i := slices.IndexFunc(items, lacksID); i >= 0 && !s.Sealed {
 		problem = names.Escape(string(items[i].Name)) + " can't be read any more, so the receiver does not get it: put it back, and the receiver can try again"
 		key = "offer.unreadable"
 		if slices.Contains(s.snapshotOffer().Withdrawn, i) {
-			problem, key = "the receiver does not get "+names.Escape(string(items[i].Name))+", because you have stopped sharing it", "offer.withdrawn"
+			problem = "the receiver does not get " + names.Escape(string(items[i].Name)) + ", because you have stopped sharing it"
+			key = "offer.withdrawn"
 		}
 	}
 	s.setProblem(problem, key)

@@ -52,7 +52,8 @@ func (s *sentOffer) reportEnd(state report.OfferState) {
 		at = s.Expires
 	}
 	for _, t := range unfinished {
-		t.State, t.At = state, at
+		t.State = state
+		t.At = at
 		s.desk.cfg.Settled(s.Offer, s.Paths, t)
 	}
 }

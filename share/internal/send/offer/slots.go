@@ -90,7 +90,8 @@ func (s *sentOffer) keepOrRegainSlot(p peer.ID) (hasSlot bool) {
 	}
 	t := report.OfferTaker{Peer: p, Alias: former.Alias, State: report.OfferAccepted, At: makeTimestamp(), Picked: former.Picked, Tally: former.Tally}
 	if former.Browsing {
-		t.State, t.Browsing = report.OfferWaiting, true
+		t.State = report.OfferWaiting
+		t.Browsing = true
 	}
 	if !s.takeFreeOrIdleSlot() {
 		return false

@@ -78,7 +78,9 @@ func openOfferStore(dir string) (b *offerStore, damaged string, err error) {
 	}
 	if err == nil {
 		read.Sent = slices.Concat(read.Sent, read.Requests, read.Left, read.Invitations)
-		read.Requests, read.Left, read.Invitations = nil, nil, nil
+		read.Requests = nil
+		read.Left = nil
+		read.Invitations = nil
 		for _, s := range read.Sent {
 			s.Sync = s.Folder
 			s.Hashing = false // the process that hashed the files has ended, and Desk.Run ends the offer

@@ -52,7 +52,8 @@ func (d *Desk) AdmitUpload(id string, size int64) (dir string, sizeMax int64, en
 		case s.Count >= requestItemsMax:
 			return fmt.Errorf("the receiver accepts no more files: %w", report.ErrRefused)
 		}
-		dir, sizeMax = s.Dir, size
+		dir = s.Dir
+		sizeMax = size
 		if size < 0 {
 			sizeMax = min(room, math.MaxInt64-1) // the caller reads one byte more
 		}

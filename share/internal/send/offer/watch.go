@@ -79,7 +79,8 @@ func (d *Desk) watchSender(ctx, stopped context.Context, o report.Offer) (ended 
 			return err == nil && state != report.OfferDelivered
 		}
 		if time.Since(begun) > watchAgainMax {
-			attempt.Pause, attempt.Next = watchAgain, 2*watchAgain
+			attempt.Pause = watchAgain
+			attempt.Next = 2 * watchAgain
 		}
 	}
 	return false

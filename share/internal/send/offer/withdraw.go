@@ -83,7 +83,8 @@ func (s *sentOffer) listWithdrawn() (indexes []int) {
 
 // describeItems returns the items of the offer as they are on the disk now. Call it on a result of snapshotOffer.
 func (s *sentOffer) describeItems(ctx context.Context) ([]report.OfferItem, error) {
-	paths, withdrawn := slices.Clone(s.Paths), s.listWithdrawn()
+	paths := slices.Clone(s.Paths)
+	withdrawn := s.listWithdrawn()
 	for _, i := range slices.Backward(withdrawn) {
 		paths = slices.Delete(paths, i, i+1)
 	}

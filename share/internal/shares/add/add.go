@@ -149,7 +149,8 @@ func (a *addJob) republishOrRehash(ctx context.Context) (*addJob, report.Share, 
 	begin := func(compare bool) (report.Share, error) {
 		a = a.newRun(compare)
 		if compare {
-			a.known, a.previous = &known, known.Share
+			a.known = &known
+			a.previous = known.Share
 		}
 		return a.readAndShare(ctx)
 	}
@@ -353,7 +354,8 @@ func (a *addJob) checkAndDescribeShare() (s report.Share, info fs.FileInfo, err 
 	}
 
 	if info.IsDir() {
-		s.Kind, s.Files = names.KindDir, 0
+		s.Kind = names.KindDir
+		s.Files = 0
 	}
 	s.Private = disk.IsPrivateFile(info)
 	s.Executable = disk.IsExecutableFile(info)
@@ -437,7 +439,8 @@ func (a *addJob) hashContent(ctx context.Context, s *report.Share, info fs.FileI
 		a.problems.First = slices.Clone(a.leftOut.First)
 		a.problems.Count = a.leftOut.Count
 		err = a.hashDir(ctx, s)
-		s.Problems, s.ProblemCount = a.problems.First, a.problems.Count
+		s.Problems = a.problems.First
+		s.ProblemCount = a.problems.Count
 	} else {
 		a.progress.Expect(info.Size())
 		err = a.hashSingleFile(ctx, s, info)
@@ -461,13 +464,15 @@ func (a *addJob) keepPreviousShare(s report.Share) (report.Share, error) {
 
 	var now report.Share // returned instead of old.Share, because the scope may have changed during the scan
 	err := a.adder.Catalog.Amend(old.Key, func(r *catalog.Record) {
-		r.Problems, r.ProblemCount = s.Problems, s.ProblemCount
+		r.Problems = s.Problems
+		r.ProblemCount = s.ProblemCount
 		if how := howAdded(*r); how != nil {
 			how.ByPlace = true
 		}
 		if watched && r.Watch != nil {
 			r.Watch.Disk = a.watch.Disk
-			r.Watch.Mounts, r.Watch.MountIDs = a.watch.Mounts, a.watch.MountIDs
+			r.Watch.Mounts = a.watch.Mounts
+			r.Watch.MountIDs = a.watch.MountIDs
 			r.Watch.Ignores = a.watch.Ignores
 		}
 		now = r.Share

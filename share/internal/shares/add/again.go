@@ -22,7 +22,8 @@ import (
 // republishUnchanged publishes s with the content of the earlier share at the same path. It reads only the directories,
 // and keeps the records of the files. If a file has changed, it returns catalog.ErrChanged.
 func (a *addJob) republishUnchanged(ctx context.Context, s report.Share, info fs.FileInfo) (report.Share, error) {
-	ad, old := a.adder, a.previous
+	ad := a.adder
+	old := a.previous
 	// If the share was not watched before, the inodes of its files must be recorded now.
 	if old.Key == 0 || old.Kind != s.Kind || old.Name != s.Name || (a.watch != nil && old.Watch == nil) {
 		return report.Share{}, catalog.ErrChanged
@@ -60,7 +61,8 @@ func (a *addJob) hadNoRelatedShares() bool { return a.known != nil && a.known.Al
 
 // compareDir is hashDir for a run that only compares. It writes nothing, so that the scans of an idle share let the disk sleep.
 func (a *addJob) compareDir(ctx context.Context, s *report.Share, root *os.Root) error {
-	list, attrs := a.adder.Listings.Compare(a.previous.ID), a.adder.Listings.Compare(a.previous.Attrs)
+	list := a.adder.Listings.Compare(a.previous.ID)
+	attrs := a.adder.Listings.Compare(a.previous.Attrs)
 	defer list.Close()
 	defer attrs.Close()
 	if err := a.hashTreeIntoListing(ctx, s, root, list.Lines, attrs.Lines); err != nil {
@@ -161,7 +163,8 @@ func (a *addJob) checkAndRecordMount(local string) error {
 	if was := a.watch.MountIDs[local]; before && (was != id || id == "") {
 		r := a.previous
 		r.Path = at
-		there, err := false, error(nil)
+		there := false
+		err := error(nil)
 		if was == "" || id == "" {
 			there, err = a.adder.Catalog.MayBeSameDisk(r, dev)
 		} else {
@@ -191,7 +194,8 @@ func (a *addJob) checkAndRecordMount(local string) error {
 // If the ctime has changed, a program may have edited the file and restored its modification time. So findMovedFile
 // reads the data, or samples of it, unless the system's notifications show that the file was not edited.
 func (a *addJob) findMovedFile(ctx context.Context, path string, info fs.FileInfo, open func(flag int) (*os.File, error)) (catalog.HashedFile, bool, error) {
-	now, looked := disk.IdentityOf(info), time.Now()
+	now := disk.IdentityOf(info)
+	looked := time.Now()
 	if a.watch == nil || a.compare || now.Ino == 0 {
 		return catalog.HashedFile{}, false, nil
 	}

@@ -203,7 +203,8 @@ func (t *treeOpener) open(e disk.WalkEntry, flag int) (*os.File, error) {
 		if err != nil {
 			return nil, err
 		}
-		t.in, t.dir = in, dir
+		t.in = in
+		t.dir = dir
 	}
 	return t.in.OpenFile(name, flag, 0)
 }
@@ -333,7 +334,8 @@ func (a *addJob) writeListingEntry(ctx context.Context, s *report.Share, list, a
 	}
 
 	e.Kind = names.KindFile
-	e.ID, e.Size = r.file.Record.ID, r.file.Record.Identity.Size
+	e.ID = r.file.Record.ID
+	e.Size = r.file.Record.Identity.Size
 	e.Executable = j.entry.Info.Mode()&0o100 != 0
 	fileAttrs := disk.AttrsOf(e.Path, j.entry.Info, r.file.Record.Identity)
 	return a.writeAndRecordFile(s, list, attrs, e, r.file, fileAttrs)

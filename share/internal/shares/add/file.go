@@ -30,7 +30,8 @@ func (a *addJob) hashSingleFile(ctx context.Context, s *report.Share, info fs.Fi
 		}
 		if ok {
 			a.progress.Add(now.Size)
-			s.ID, s.Size = h.Record.ID, now.Size
+			s.ID = h.Record.ID
+			s.Size = now.Size
 			return a.addToBatch(h)
 		}
 	}
@@ -47,7 +48,8 @@ func (a *addJob) hashSingleFile(ctx context.Context, s *report.Share, info fs.Fi
 			return err
 		}
 		if h, ok := a.keepVersionBeforeGrowth(ctx, a.path, now); ok {
-			s.ID, s.Size = h.Record.ID, h.Record.Identity.Size
+			s.ID = h.Record.ID
+			s.Size = h.Record.Identity.Size
 			return a.addToBatch(h)
 		}
 		if err := a.checkRestriction(a.path, now, nil); err != nil {
@@ -64,7 +66,8 @@ func (a *addJob) hashSingleFile(ctx context.Context, s *report.Share, info fs.Fi
 		return err
 	}
 
-	s.ID, s.Size = h.Record.ID, h.Record.Identity.Size
+	s.ID = h.Record.ID
+	s.Size = h.Record.Identity.Size
 	return a.addToBatch(h)
 }
 
@@ -102,7 +105,8 @@ func (a *addJob) findAndVerifyRecord(ctx context.Context, path string, now disk.
 
 // verifyRecord does that for the file h of the record with this key.
 func (a *addJob) verifyRecord(ctx context.Context, key catalog.Key, h catalog.HashedFile) (catalog.HashedFile, bool, error) {
-	path, now := h.Path, h.Record.Identity
+	path := h.Path
+	now := h.Record.Identity
 	if !now.Settable() {
 		return h, true, nil
 	}
@@ -337,7 +341,8 @@ func (a *addJob) flushBatch() error {
 	err := a.adder.Catalog.PutFiles(a.key, a.batch)
 	a.recorded += len(a.batch)
 	clear(a.batch) // frees the memory of the hash trees
-	a.batch, a.batchBytes = a.batch[:0], 0
+	a.batch = a.batch[:0]
+	a.batchBytes = 0
 	return err
 }
 

@@ -29,7 +29,8 @@ type Outcome struct {
 }
 
 func (o *Outcome) addWarning(m report.Message) {
-	o.Warnings, o.Messages = append(o.Warnings, m.Text), append(o.Messages, m)
+	o.Warnings = append(o.Warnings, m.Text)
+	o.Messages = append(o.Messages, m)
 }
 
 const (
@@ -39,7 +40,10 @@ const (
 
 // AddMany shares several paths; see Library.AddMany of package share.
 func (ad *Adder) AddMany(ctx context.Context, paths []string, o Options) []Outcome {
-	o.Name, o.Mirrors, o.Warn, o.WarnMessage = "", nil, nil, nil
+	o.Name = ""
+	o.Mirrors = nil
+	o.Warn = nil
+	o.WarnMessage = nil
 	all := make([]Outcome, len(paths))
 	var rest []int
 	var err error
@@ -68,7 +72,8 @@ func (ad *Adder) addConcurrently(ctx context.Context, paths []string, o Options,
 		a := &addJob{adder: ad, path: paths[i], options: o, reading: reading}
 		all[i].Share, all[i].Key, all[i].Err = a.addPathForUser(ctx)
 	}
-	busy, first := map[string]bool{}, 0
+	busy := map[string]bool{}
+	first := 0
 	for at, i := range which {
 		name := filepath.Base(paths[i])
 		if busy[name] {
@@ -128,7 +133,8 @@ func (ad *Adder) addFilesInBatch(ctx context.Context, paths []string, o Options,
 	forEachParallel(shared, goroutines, func(i int) { // before the new files are hashed, because that may take long
 		a := &addJob{adder: ad, path: paths[i], options: o}
 		if ctx.Err() == nil && a.isUnchanged(&known[i]) {
-			all[i].Share, all[i].Key = known[i].Share.Share, known[i].Share.Key
+			all[i].Share = known[i].Share.Share
+			all[i].Key = known[i].Share.Key
 		}
 	})
 	forEachParallel(fresh, goroutines, func(i int) {
@@ -157,7 +163,8 @@ func (ad *Adder) addFilesInBatch(ctx context.Context, paths []string, o Options,
 			unhandled = append(unhandled, i)
 			continue
 		}
-		all[i].Share, all[i].Key = f.Record.Share, f.Record.Key
+		all[i].Share = f.Record.Share
+		all[i].Key = f.Record.Key
 		if !f.Alone {
 			works[i].options.WarnMessage = all[i].addWarning
 			works[i].warnAndLiftRestriction(ctx, f.Record.Share)
@@ -170,7 +177,8 @@ func (ad *Adder) addFilesInBatch(ctx context.Context, paths []string, o Options,
 // loadPathRecords reads the records of all paths. If a base name occurs several times, only its first path can be New
 // or Alone, because the name must refer to the last file.
 func (ad *Adder) loadPathRecords(paths []string) ([]catalog.PathRecords, error) {
-	of, seen := make([]names.Name, len(paths)), map[[32]byte]bool{}
+	of := make([]names.Name, len(paths))
+	seen := map[[32]byte]bool{}
 	twice := make([]bool, len(paths))
 	for i, path := range paths {
 		name, err := names.ParseName(filepath.Base(path))
@@ -182,7 +190,8 @@ func (ad *Adder) loadPathRecords(paths []string) ([]catalog.PathRecords, error) 
 	known, err := ad.Catalog.ReadPaths(paths, of)
 	for i := range known {
 		if twice[i] {
-			known[i].New, known[i].Alone = false, false
+			known[i].New = false
+			known[i].Alone = false
 		}
 	}
 	return known, err
@@ -194,7 +203,8 @@ func (ad *Adder) loadPathRecords(paths []string) ([]catalog.PathRecords, error) 
 // The records of k may be outdated, because they were read together with those of other files. This does no
 // harm, because nothing is written: the result is the same as if this path had been added at that time.
 func (a *addJob) isUnchanged(k *catalog.PathRecords) bool {
-	a.known, a.previous = k, k.Share
+	a.known = k
+	a.previous = k.Share
 	if a.checkRequest() != nil {
 		return false
 	}
@@ -207,7 +217,8 @@ func (a *addJob) isUnchanged(k *catalog.PathRecords) bool {
 	if err != nil || !ok || now.Settable() || a.isInDataDir(now) {
 		return false
 	}
-	s.ID, s.Size = h.Record.ID, now.Size
+	s.ID = h.Record.ID
+	s.Size = now.Size
 	return a.adder.Publisher.IsCurrent(catalog.Record{Share: s, Key: k.Share.Key}, k.Share)
 }
 

@@ -42,7 +42,8 @@ func (a *addJob) stopWatching(holder report.Share) {
 			if r.Watch != nil && r.Kind == names.KindDir {
 				r.How = &r.Watch.HowAdded
 			}
-			r.Watch, r.Watched = nil, false
+			r.Watch = nil
+			r.Watched = false
 		})
 		ad.Watcher.Reload()
 		a.warnf("add.not_watched", "%s is no longer watched for changes", names.Escape(holder.Path))

@@ -107,7 +107,8 @@ func (ad *Adder) publishWithout(ctx context.Context, old catalog.Record, inner r
 		problems.Add(report.ProblemOf(local, &restrictedError{ad.describeAudience(*inner.ScopeOfCopies())}))
 		r := old
 		r.Share = part
-		r.Problems, r.ProblemCount = problems.First, problems.Count
+		r.Problems = problems.First
+		r.ProblemCount = problems.Count
 		gone := slices.AppendSeq([]string{ad.Listings.Path(old.ID), ad.Listings.Path(old.Attrs)}, ad.filesAt(old.Key, inner.Path))
 		ad.rememberLeftOut(inner.Path)
 		return ad.Publisher.Revise(old, r, lists, gone)
@@ -134,7 +135,10 @@ func (ad *Adder) makePart(ctx context.Context, s report.Share, chosen selection,
 		}
 		defer files[i].Discard()
 	}
-	list, attrs, emptied, noAttrs := files[0], files[1], files[2], files[3]
+	list := files[0]
+	attrs := files[1]
+	emptied := files[2]
+	noAttrs := files[3]
 	for _, dir := range cut.emptied {
 		if err := emptied.Write(names.Entry{Path: dir, Kind: names.KindDir}); err != nil {
 			return err
@@ -151,14 +155,17 @@ func (ad *Adder) makePart(ctx context.Context, s report.Share, chosen selection,
 		return err
 	}
 	lists := []catalog.HashedFile{kept}
-	s.ID, s.Attrs = kept.Record.ID, content.ID{}
-	s.Size, s.Files = s.Size-cut.size, s.Files-cut.files
+	s.ID = kept.Record.ID
+	s.Attrs = content.ID{}
+	s.Size -= cut.size
+	s.Files -= cut.files
 	if attrs.Size() > 0 {
 		kept, err = attrs.Keep(ctx)
 		if err != nil {
 			return err
 		}
-		lists, s.Attrs = append(lists, kept), kept.Record.ID
+		lists = append(lists, kept)
+		s.Attrs = kept.Record.ID
 	}
 	return record(s, lists)
 }
@@ -184,7 +191,9 @@ type listingCut struct {
 }
 
 func planCut(entries iter.Seq2[names.Entry, error], chosen selection) (cut listingCut, _ error) {
-	dropped, emptied, filled := map[names.Path]bool{}, map[names.Path]bool{}, map[names.Path]bool{}
+	dropped := map[names.Path]bool{}
+	emptied := map[names.Path]bool{}
+	filled := map[names.Path]bool{}
 	markFilled := func(p names.Path) {
 		for dir := parentOf(p); dir != "" && !filled[dir]; dir = parentOf(dir) {
 			filled[dir] = true
@@ -213,7 +222,8 @@ func planCut(entries iter.Seq2[names.Entry, error], chosen selection) (cut listi
 		}
 	}
 	maps.DeleteFunc(emptied, func(dir names.Path, _ bool) bool { return filled[dir] })
-	cut.dropped, cut.emptied = slices.Sorted(maps.Keys(dropped)), slices.Sorted(maps.Keys(emptied))
+	cut.dropped = slices.Sorted(maps.Keys(dropped))
+	cut.emptied = slices.Sorted(maps.Keys(emptied))
 	return cut, nil
 }
 

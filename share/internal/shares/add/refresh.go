@@ -118,7 +118,8 @@ func OptionsOf(r catalog.Record) (o Options, known bool) {
 	o = Options{Name: string(r.Name), Scope: r.Scope, Term: r.Term, Area: r.Area, HeldBack: r.HeldBack, Mirrors: r.Mirrors, Note: r.Note, Watch: r.Watch != nil}
 	how := howAdded(r)
 	if how != nil {
-		o.Hidden, o.Exclude = how.Hidden, how.Exclude
+		o.Hidden = how.Hidden
+		o.Exclude = how.Exclude
 	}
 	return o, how != nil || r.Kind != names.KindDir
 }

@@ -31,7 +31,8 @@ type scanLimits struct {
 
 // limitScanToFiles prepares a scan that visits only the given files, and the hard links and symbolic links to these files.
 func (a *addJob) limitScanToFiles(files []string) error {
-	old, l := a.previous, &scanLimits{names: map[string][]string{}, lines: []names.Path{disk.AttrsRoot}}
+	old := a.previous
+	l := &scanLimits{names: map[string][]string{}, lines: []names.Path{disk.AttrsRoot}}
 	if newest, err := a.adder.Catalog.NewestOf(old.Name.Digest()); err != nil || newest != old.Key || old.ProblemCount > int64(len(old.Problems)) {
 		return errors.Join(err, watch.ErrWhole) // the new version must become the newest share of its name
 	}
@@ -94,7 +95,8 @@ func (a *addJob) limitScanToFiles(files []string) error {
 
 // publishChangedFiles publishes a new version of the share, in which only the files in a.limits may have changed.
 func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (report.Share, error) {
-	old, listings := a.previous, a.adder.Listings
+	old := a.previous
+	listings := a.adder.Listings
 	a.watch.Scanned = old.Watch.Scanned // a later scan may recognise a moved file only if a whole scan has seen it
 	root, err := os.OpenRoot(a.path)
 	if err != nil {
@@ -126,10 +128,12 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 	}
 	for _, e := range replaced {
 		if e.Kind == names.KindFile {
-			s.Size, s.Files = s.Size-e.Size, s.Files-1
+			s.Size -= e.Size
+			s.Files--
 		}
 	}
-	s.Size, s.Files = old.Size+s.Size, old.Files+s.Files
+	s.Size = old.Size + s.Size
+	s.Files = old.Files + s.Files
 	attrs := listing.NewFile(nil, 0)
 	if !old.Attrs.IsZero() {
 		attrs, err = listings.Open(old.Attrs)
@@ -148,13 +152,20 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 	if err != nil {
 		return s, err
 	}
-	r, gone := old, append(a.limits.paths, listings.Path(old.ID), listings.Path(old.Attrs))
+	r := old
+	gone := append(a.limits.paths, listings.Path(old.ID), listings.Path(old.Attrs))
 	if s.ID == old.ID && s.Attrs == old.Attrs {
-		a.unchanged, r.InsteadSeq = true, old.Seq
+		a.unchanged = true
+		r.InsteadSeq = old.Seq
 		_, err := a.adder.Catalog.Revise(r, a.batch, gone)
 		return old.Share, err
 	}
-	r.ID, r.Attrs, r.Size, r.Files, r.Added, r.Watch = s.ID, s.Attrs, s.Size, s.Files, time.Now().UTC().Truncate(time.Second), a.watch
+	r.ID = s.ID
+	r.Attrs = s.Attrs
+	r.Size = s.Size
+	r.Files = s.Files
+	r.Added = time.Now().UTC().Truncate(time.Second)
+	r.Watch = a.watch
 	r.WasOpen = false // the new files may come from a closed network
 	return r.Share, a.adder.Publisher.Revise(old, r, a.batch, gone)
 }

@@ -19,7 +19,8 @@ func (ad *Adder) Scan(ctx context.Context, path string, files []string, enter fu
 	if err == nil && (!ok || r.Watch == nil) {
 		err = catalog.ErrReplaced
 	}
-	result.Share, result.Was = r.Share, r.ID
+	result.Share = r.Share
+	result.Was = r.ID
 	if err != nil {
 		return result, err
 	}

@@ -27,7 +27,9 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 	if d.isInsideCopy(at, list) {
 		d.Meter.Note("%s seems to be an earlier copy and stays unchanged; this download is saved inside it, as %s", names.Escape(filepath.Dir(at.path)), names.Escape(at.path))
 	}
-	got.Path, got.Size, got.Files = at.path, t.Size, t.Files
+	got.Path = at.path
+	got.Size = t.Size
+	got.Files = t.Files
 	if _, err := at.parent.Lstat(at.base); errors.Is(err, fs.ErrNotExist) { // an existing copy may be nearly complete
 		d.sources.ExpectBytes(ctx, t.Size) // more connections open while the attributes are downloaded
 	}
@@ -58,7 +60,8 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 			return err
 		}
 	}
-	got.Problems, got.ProblemCount = t.Problems.First, t.Problems.Count
+	got.Problems = t.Problems.First
+	got.ProblemCount = t.Problems.Count
 	if got.ProblemCount > 0 {
 		got.Files, got.Size = got.Files-got.ProblemCount, got.Size-t.Missing.Load()
 		return t.CheckComplete()
@@ -74,7 +77,8 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 		return err
 	}
 	r := d.NewRecord(c, *got)
-	r.Key, r.Attrs = t.Key, attrs
+	r.Key = t.Key
+	r.Attrs = attrs
 	return d.reshareCopy(r, !got.Already, rest)
 }
 

@@ -74,7 +74,8 @@ func (o directKind) FindContent(ctx context.Context) (c resolve.Candidate, err e
 	if o.Book.Blocked("", o.item.ID) {
 		return c, report.Errorf("%s is blocked: %w", o.item.ID, report.ErrRefused)
 	}
-	o.private, o.executable = o.item.Private, o.item.Executable
+	o.private = o.item.Private
+	o.executable = o.item.Executable
 	o.sources.RestrictToSender(o.item.Sender)
 	o.sources.ExpectBytes(ctx, o.item.Size)
 	for _, p := range o.options.Peers {

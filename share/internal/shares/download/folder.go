@@ -97,7 +97,9 @@ func (f *folder) reviewExisting(ctx context.Context) (plan saving.Plan, err erro
 	hasSavedFiles := found.Equal+len(found.Outdated) > 0
 	isSameDir := saved.Born != 0 && saved.Born == readBirthTime(f.at.path)
 	if !isSameDir && !hasSavedFiles { // the user has deleted the copy, and has made another directory
-		saved, recorded, known = catalog.SavedDir{}, false, nil
+		saved = catalog.SavedDir{}
+		recorded = false
+		known = nil
 	}
 	kin := saving.JudgeKinship(saved.Files, f.files)
 	differs := len(found.Different)+len(found.Outdated) > 0 || found.Obstacle != nil
@@ -120,7 +122,8 @@ func (f *folder) reviewExisting(ctx context.Context) (plan saving.Plan, err erro
 		return plan, err
 	}
 	f.written = planned.written
-	f.edited, f.found = plan.Edited, catalog.MergeVersions(saved.Found, found.Found)
+	f.found = catalog.MergeVersions(saved.Found, found.Found)
+	f.edited = plan.Edited
 	if !plan.KeepOutdated {
 		f.earlier = known
 	}
@@ -232,13 +235,15 @@ func (f *folder) recordEnd(isWhole bool) {
 	}
 	saved, recorded := f.findRecord(f.at.path)
 	if recorded && saved.ID == f.origin.ID { // anybody can publish the same content, and must not gain the right to update it
-		record.Publisher, record.Group = cmp.Or(saved.Publisher, record.Publisher), cmp.Or(saved.Group, record.Group)
+		record.Publisher = cmp.Or(saved.Publisher, record.Publisher)
+		record.Group = cmp.Or(saved.Group, record.Group)
 	}
 	f.putRecord(record)
 }
 
 func (f *folder) putRecord(record catalog.SavedDir) {
-	record.Path, record.Born = f.at.path, readBirthTime(f.at.path)
+	record.Born = readBirthTime(f.at.path)
+	record.Path = f.at.path
 	if len(f.found) > 0 {
 		record.Found = f.found.AlsoIn(catalog.MergeVersions(record.Files, record.Others))
 	}

@@ -74,10 +74,13 @@ func (d *Download) fetchSelectedAttrs(ctx context.Context, c resolve.Candidate, 
 // is saved without that directory.
 func selectAttrs(all *listing.File, files []names.Path) map[names.Path]disk.Attrs {
 	const othersMayEnter fs.FileMode = 0o001
-	selected, rootMode, walk := map[names.Path]disk.Attrs{}, all.DirMode(""), listing.WalkAttrs(all)
+	selected := map[names.Path]disk.Attrs{}
+	rootMode := all.DirMode("")
+	walk := listing.WalkAttrs(all)
 	defer walk.Stop()
 	for _, p := range slices.Sorted(slices.Values(files)) {
-		attrs, dirModes := walk.Of(p), rootMode
+		attrs := walk.Of(p)
+		dirModes := rootMode
 		for dir := path.Dir(string(p)); dir != path.Dir(dir); dir = path.Dir(dir) {
 			dirModes &= walk.DirMode(names.Path(dir))
 		}

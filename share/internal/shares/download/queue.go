@@ -78,7 +78,8 @@ func (q *Queue) startQueued() {
 	if len(q.line) == 0 {
 		return
 	}
-	moving, now := 0, time.Now()
+	moving := 0
+	now := time.Now()
 	for _, a := range q.active {
 		if min(a.meter.Still(), now.Sub(a.since)) < IdleMax {
 			moving++

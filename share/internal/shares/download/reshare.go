@@ -108,7 +108,10 @@ func (d *Download) NewRecord(c resolve.Candidate, got Got) catalog.Record {
 	r := catalog.Record{Kept: !d.isDownloadableByOthers(), Share: report.Share{Name: got.Name, ID: got.ID, Kind: got.Kind, Size: got.Size,
 		Files: got.Files, Path: got.Path, Added: time.Now().UTC().Truncate(time.Second)}.InheritScope(d.Scope)}
 	if m := OpenManifest(c); !m.ID.IsZero() {
-		r.Envelope, r.Name, r.Seq, r.Expires = &c.Envelope, m.Name, m.Seq, m.Expires
+		r.Envelope = &c.Envelope
+		r.Name = m.Name
+		r.Seq = m.Seq
+		r.Expires = m.Expires
 	}
 	return r
 }
@@ -198,6 +201,8 @@ func (d *Download) addSharingToResult(got *Got) {
 	}
 	got.Kept = d.Access.IsPrivate(r.Scope)
 	if !got.Kept {
-		got.Shared, got.SharedNearby, got.SharedUntil = &r.Scope, !r.Area.IsZero(), r.Term.Until
+		got.Shared = &r.Scope
+		got.SharedNearby = !r.Area.IsZero()
+		got.SharedUntil = r.Term.Until
 	}
 }

@@ -32,7 +32,9 @@ func (s *sealedKind) ChooseScope(ctx context.Context, _ resolve.Candidate) (repo
 func (s *sealedKind) SaveContent(ctx context.Context, c resolve.Candidate) (got Got, err error) {
 	d := s.d
 	d.Meter.Phase(report.PhaseFetching)
-	d.options.NoServe, d.sizeExact, d.openPlain = true, true, s.openPlaintextFile
+	d.options.NoServe = true
+	d.sizeExact = true
+	d.openPlain = s.openPlaintextFile
 	if replica := c.Sealed(); replica != nil {
 		s.data, err = d.Opener.DataOf(ctx, replica, c.Holders, reader.Options{StallMax: d.sources.Patience()})
 		if err != nil {

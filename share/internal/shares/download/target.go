@@ -44,7 +44,8 @@ func (d *Download) chooseAndOpenTarget(name names.Name, id content.ID, kind name
 	dir := cmp.Or(d.options.Target, d.options.Dir, ".")
 	if t := d.options.Target; t != "" {
 		if info, err := os.Stat(t); err != nil || !info.IsDir() || (kind == names.KindDir && d.isEarlierDownload(t, name, id)) {
-			dir, at.base = filepath.Dir(t), filepath.Base(t)
+			dir = filepath.Dir(t)
+			at.base = filepath.Base(t)
 		}
 	}
 	dir, err = filepath.Abs(dir)
@@ -68,7 +69,8 @@ func (d *Download) chooseAndOpenTarget(name names.Name, id content.ID, kind name
 			d.renamedNote = fmt.Sprintf("%s was saved as %s", names.Escape(string(spelled)), names.Escape(at.base))
 		}
 	}
-	at.parent, at.path = root, filepath.Join(dir, at.base)
+	at.parent = root
+	at.path = filepath.Join(dir, at.base)
 	arrived := d.Access.RecordArrival(at.path, d.Scope)
 	at.close = func() {
 		if !d.isDownloadableByOthers() {

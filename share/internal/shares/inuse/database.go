@@ -121,7 +121,8 @@ func isCheckpointed(root *os.Root, database string) bool {
 		return false
 	}
 	defer file.Close()
-	logged, stored := make([]byte, pageSize), make([]byte, pageSize)
+	logged := make([]byte, pageSize)
+	stored := make([]byte, pageSize)
 	for number, offset := range pages {
 		_, errLogged := log.ReadAt(logged, offset)
 		_, errStored := file.ReadAt(stored, (number-1)*pageSize)
@@ -142,7 +143,9 @@ func listCommittedPages(log io.ReaderAt) (pageSize int64, pages map[int64]int64,
 	if err != nil || !slices.Contains(logMagics[walSuffix], string(header[:4])) || pageSize < pageSizeMin || pageSize > pageSizeMax {
 		return 0, nil, false
 	}
-	pages, pending, count := map[int64]int64{}, map[int64]int64{}, int64(0)
+	pages = map[int64]int64{}
+	pending := map[int64]int64{}
+	count := int64(0)
 	for offset := int64(len(header)); ; offset += int64(len(frame)) + pageSize {
 		if _, err := log.ReadAt(frame[:], offset); err != nil || !bytes.Equal(frame[8:16], header[16:24]) {
 			maps.DeleteFunc(pages, func(number, _ int64) bool { return number > count })
@@ -151,7 +154,8 @@ func listCommittedPages(log io.ReaderAt) (pageSize int64, pages map[int64]int64,
 		pending[int64(binary.BigEndian.Uint32(frame[:]))] = offset + int64(len(frame))
 		if commits := int64(binary.BigEndian.Uint32(frame[4:])); commits > 0 {
 			maps.Copy(pages, pending)
-			pending, count = map[int64]int64{}, commits
+			pending = map[int64]int64{}
+			count = commits
 		}
 	}
 }

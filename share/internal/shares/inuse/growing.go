@@ -93,9 +93,11 @@ func (g growth) advance(l Look, now time.Time) growth {
 	g.grew = grows || (continues && g.grew)
 	g.waits = !overdue && (isCopied || l.Hidden || (continues && g.waits))
 	if !continues || grows || !g.waits {
-		g.base, g.baseAt = l.Space, now
+		g.base = l.Space
+		g.baseAt = now
 	}
-	g.last, g.changed = l, now
+	g.last = l
+	g.changed = now
 	return g
 }
 

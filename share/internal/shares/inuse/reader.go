@@ -41,13 +41,15 @@ func (r *Reader) HashFile(ctx context.Context, local string, hashed func(n int))
 		return h, err
 	}
 	defer file.Close()
-	before, start := disk.IdentityOf(info), time.Now()
+	before := disk.IdentityOf(info)
+	start := time.Now()
 	if before.Size > content.GroupSize || disk.HasWriter(file) { // for other files, the check after reading is enough
 		if err := r.checkOpenFile(in, local, file, info); err != nil {
 			return h, err
 		}
 	}
-	h.Path, h.Record.Identity = filepath.Join(r.Dir, filepath.FromSlash(local)), before.SettledInPlace(false, start)
+	h.Path = filepath.Join(r.Dir, filepath.FromSlash(local))
+	h.Record.Identity = before.SettledInPlace(false, start)
 	h.Record.ID, h.Outboard, err = disk.Hash(ctx, file, before.Size, true, hashed)
 	if err != nil {
 		return h, err

@@ -119,7 +119,8 @@ func (fl *Files) Run(ctx context.Context) error {
 // It returns ErrModified if the content has changed. If patient is false, it may also return ErrRereading. It
 // records the result, so that other peers can't make this one read the same file repeatedly.
 func (fl *Files) CheckOpenFile(ctx context.Context, f *catalog.File, file *os.File, now disk.Identity, patient bool) error {
-	grown, recorded := f.Identity.MayHaveGrown(now), now
+	grown := f.Identity.MayHaveGrown(now)
+	recorded := now
 	recorded.Size = f.Identity.Size
 	if (now.Size != f.Identity.Size && !grown) || (f.Modified && f.Identity.SameVersion(recorded)) {
 		return report.ErrModified
@@ -141,14 +142,18 @@ func (fl *Files) CheckOpenFile(ctx context.Context, f *catalog.File, file *os.Fi
 		}
 	}
 	touched := f.Modified || now.Mtime != f.Identity.Mtime || f.Identity.Ctime == disk.CtimeDoubted
-	groups, settles := AllGroups(now.Size), true
+	groups := AllGroups(now.Size)
+	settles := true
 	switch {
 	case grown && patient:
-		groups, settles = SampleGroups(f.Identity.Size), false
+		groups = SampleGroups(f.Identity.Size)
+		settles = false
 	case grown:
-		groups, settles = FirstAndLastGroup(f.Identity.Size), false
+		groups = FirstAndLastGroup(f.Identity.Size)
+		settles = false
 	case !touched:
-		groups, settles = SampleGroups(now.Size), now.Size <= disk.ReadWholeMax
+		groups = SampleGroups(now.Size)
+		settles = now.Size <= disk.ReadWholeMax
 	case now.Size > disk.ReadWholeMax && !patient && fl.rechecks.running.Load():
 		fl.rechecks.requestRecheck(*f)
 		return ErrRereading
@@ -200,7 +205,8 @@ func (fl *Files) recheckFile(ctx context.Context, f *catalog.File, file *os.File
 	if f.Identity.Ctime == disk.CtimeDoubted {
 		disk.DropFromCache(file)
 	}
-	start, written := time.Now(), disk.HasWriter(file)
+	start := time.Now()
+	written := disk.HasWriter(file)
 	if err := fl.Compare(ctx, f, file, now, groups); err != nil {
 		return err
 	}
@@ -211,7 +217,8 @@ func (fl *Files) recheckFile(ctx context.Context, f *catalog.File, file *os.File
 	if !recordIdentity {
 		return nil
 	}
-	f.Modified, f.Identity = false, now.SettledInPlace(written, start)
+	f.Modified = false
+	f.Identity = now.SettledInPlace(written, start)
 	return fl.Catalog.UpdateFile(*f)
 }
 
@@ -239,7 +246,8 @@ func (fl *Files) recordModified(f *catalog.File, now disk.Identity, index int64)
 	delete(fl.rechecks.fine, fileVersionKey(*f))
 	fl.rechecks.mu.Unlock()
 	now.Size = f.Identity.Size // record the size of the content, because the file may have grown
-	f.Modified, f.Identity = true, now
+	f.Modified = true
+	f.Identity = now
 	fl.Watcher.RecordChange(f.Path, 0)
 	return fl.Catalog.UpdateFile(*f)
 }

@@ -38,7 +38,8 @@ func newNotices() notices {
 
 // StateChanges implements Library.StateChanges of package share.
 func (fl *Files) StateChanges(ctx context.Context) <-chan report.Share {
-	n, changes := &fl.notices, make(chan report.Share, noticesQueuedMax)
+	n := &fl.notices
+	changes := make(chan report.Share, noticesQueuedMax)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.observers[changes] = true

@@ -41,7 +41,9 @@ func (fl *Files) findStateAndProblems(ctx context.Context, s *report.Share, r ca
 	}
 	for _, id := range []content.ID{r.ID, r.Attrs} {
 		if fl.isListingDamaged(ctx, r.Key, id) {
-			s.State, s.Problems, s.ProblemCount = report.StateModified, []report.Problem{report.DamagedListing(id)}, 1
+			s.State = report.StateModified
+			s.Problems = []report.Problem{report.DamagedListing(id)}
+			s.ProblemCount = 1
 			return nil
 		}
 	}
@@ -49,7 +51,8 @@ func (fl *Files) findStateAndProblems(ctx context.Context, s *report.Share, r ca
 		return nil
 	}
 	changed, err := fl.findChangedFiles(ctx, r)
-	s.Problems, s.ProblemCount = append(changed.First, r.Problems...), r.ProblemCount+changed.Count
+	s.Problems = append(changed.First, r.Problems...)
+	s.ProblemCount = r.ProblemCount + changed.Count
 	s.Problems = s.Problems[:min(len(s.Problems), report.ProblemsMax)]
 	return err
 }

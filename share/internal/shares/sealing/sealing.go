@@ -88,7 +88,8 @@ func Seal(ctx context.Context, path string, chosen Selection, w io.Writer, progr
 		chosen.Tally.Files += j.files
 		chosen.Tally.Of += j.files + j.problems.Count
 	}
-	head.Name, head.Original = name, j.original
+	head.Name = name
+	head.Original = j.original
 	return head, &j.problems, err
 }
 

@@ -88,10 +88,13 @@ func (d *dataServer) openIfAllowed(ctx context.Context, id content.ID) (size int
 	}
 	d.closeContent()
 	if d.revision != now {
-		d.revision, d.found = now, nil
+		d.revision = now
+		d.found = nil
 	}
 	if t := d.server.Access.FindTransfer(id, d.from, d.mayDownload); t != nil {
-		d.content, d.id, d.isFile = local.Download{Transfer: t}, id, true
+		d.content = local.Download{Transfer: t}
+		d.id = id
+		d.isFile = true
 		return t.Size(), nil
 	}
 	if d.server.Visitor {
@@ -116,7 +119,9 @@ func (d *dataServer) openIfAllowed(ctx context.Context, id content.ID) (size int
 	case err != nil:
 		return 0, &refusal{wire.CodeInternal, "can't be read"}
 	}
-	d.content, d.id, d.tally = h, id, d.chooseTally(id, found)
+	d.tally = d.chooseTally(id, found)
+	d.content = h
+	d.id = id
 	d.isFile = !slices.ContainsFunc(found.Shares, func(r catalog.Record) bool { return r.Kind == names.KindDir && (r.ID == id || r.Attrs == id) })
 	return h.Size(), nil
 }
@@ -144,7 +149,8 @@ func (d *dataServer) locateContent(id content.ID) (catalog.Holders, error) {
 func (d *dataServer) closeContent() {
 	if d.content != nil {
 		d.content.Close()
-		d.content, d.tally = nil, nil
+		d.content = nil
+		d.tally = nil
 	}
 }
 

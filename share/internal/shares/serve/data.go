@@ -426,7 +426,8 @@ func (d *dataServer) flush() error {
 	if err == nil {
 		d.countWritten()
 	}
-	d.used, d.saved = 0, 0
+	d.used = 0
+	d.saved = 0
 	d.workBegan = time.Now()
 	return err
 }

@@ -87,7 +87,8 @@ func (s *Server) serveRecipes(ctx context.Context, stream node.Stream) error {
 	d := &dataServer{server: s, stream: stream, from: from, allow: s.Access.MayDownload(from)}
 	defer d.closeContent()
 	defer d.reportTallies()
-	in, buf := bufio.NewReader(stream), make([]byte, wire.RecipeRequestMax)
+	in := bufio.NewReader(stream)
+	buf := make([]byte, wire.RecipeRequestMax)
 	for {
 		if err := stream.SetReadDeadline(time.Now().Add(DataIdle)); err != nil {
 			return err
@@ -111,13 +112,16 @@ func (s *Server) serveRecipes(ctx context.Context, stream node.Stream) error {
 }
 
 func (d *dataServer) answerRecipeRequest(ctx context.Context, tag uint32, q wire.RecipeRequest) error {
-	kind, head := wire.FrameLast, binary.BigEndian.AppendUint64(nil, uint64(q.Group))
+	kind := wire.FrameLast
+	head := binary.BigEndian.AppendUint64(nil, uint64(q.Group))
 	body, err := d.readRecipeOrRanges(ctx, q)
 	if err == nil && !d.server.Limit.Admit(d.stream.Peer(), len(body)) {
 		err = errBusy
 	}
 	if refused, ok := errors.AsType[*refusal](err); ok {
-		kind, head, body = wire.FrameError, []byte{byte(refused.code)}, []byte(refused.text)
+		kind = wire.FrameError
+		head = []byte{byte(refused.code)}
+		body = []byte(refused.text)
 	} else if err != nil {
 		return err
 	} else {
@@ -149,7 +153,8 @@ func (d *dataServer) readRecipeOrRanges(ctx context.Context, q wire.RecipeReques
 	if size != q.Size {
 		return nil, &refusal{wire.CodeMalformed, "the content has another size"}
 	}
-	cache, key := &d.server.recipes, groupKey{q.ID, q.Group}
+	cache := &d.server.recipes
+	key := groupKey{q.ID, q.Group}
 	if encoded := cache.get(key); encoded != nil && len(q.Ranges) == 0 {
 		return encoded, nil
 	}

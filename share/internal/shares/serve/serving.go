@@ -72,7 +72,8 @@ func (t *servingReports) countSent(p peer.ID, via node.Via, id content.ID, bytes
 		t.wakeReporter()
 	}
 	s.Bytes += int64(bytes)
-	s.last, s.left = now, false
+	s.last = now
+	s.left = false
 }
 
 // markPeerGone records that a peer has closed its last stream.

@@ -62,7 +62,8 @@ func (t *tally) countQueued(bytes int) {
 // countWritten records that the queued bytes were sent.
 func (d *dataServer) countWritten() {
 	for _, t := range d.tallies {
-		t.sent, t.queued = t.sent+t.queued, 0
+		t.sent += t.queued
+		t.queued = 0
 	}
 	if len(d.tallies) >= talliesMax {
 		d.reportTallies()
@@ -78,7 +79,8 @@ func (d *dataServer) reportTallies() {
 	}
 	d.tallies = nil
 	if d.tally != nil {
-		d.tally.sent, d.tallies = 0, []*tally{d.tally}
+		d.tally.sent = 0
+		d.tallies = []*tally{d.tally}
 	}
 }
 

@@ -176,7 +176,9 @@ var actions = map[uint32]fsnotify.Op{
 func decodeChanges(b []byte) (changes []fsnotify.Event) {
 	const head = 12
 	for len(b) >= head {
-		next, action, size := binary.LittleEndian.Uint32(b), binary.LittleEndian.Uint32(b[4:]), binary.LittleEndian.Uint32(b[8:])
+		next := binary.LittleEndian.Uint32(b)
+		action := binary.LittleEndian.Uint32(b[4:])
+		size := binary.LittleEndian.Uint32(b[8:])
 		if size > uint32(len(b)-head) || next > uint32(len(b)) {
 			break
 		}

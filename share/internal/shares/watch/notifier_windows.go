@@ -62,7 +62,9 @@ func (d *dirEvents) IsReported(dir string) bool {
 // Add begins to report the changes in dir. Calling it again renews a watch that has ended.
 func (n *notifier) Add(dir string) error {
 	n.mu.Lock()
-	w, known, root := n.watches[dir], n.added[dir], n.root
+	w := n.watches[dir]
+	known := n.added[dir]
+	root := n.root
 	if !known {
 		n.added[dir] = true
 		n.folded[strings.ToUpper(dir)]++

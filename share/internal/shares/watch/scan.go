@@ -37,7 +37,12 @@ func (w *Watcher) scanShare(ctx context.Context, r *root) {
 	w.mu.Lock()
 	nothingTold := r.events && !r.now && r.first.IsZero() && r.again.IsZero()
 	files := r.filesForPartialScan(time.Now())
-	r.now, r.first, r.last, r.came, r.left, r.changed = false, time.Time{}, time.Time{}, false, false, changes{}
+	r.now = false
+	r.first = time.Time{}
+	r.last = time.Time{}
+	r.came = false
+	r.left = false
+	r.changed = changes{}
 	w.mu.Unlock()
 	result, err := w.checkDiskResponds(r.path)
 	nothingTold = nothingTold && result.Share.ProblemCount == 0 // a share with problems can also change without a notification, because a file has become readable
@@ -121,7 +126,9 @@ func (w *Watcher) scanFiles(ctx context.Context, r *root, files []string) (done 
 		return ctx.Err() != nil
 	}
 	w.mu.Lock()
-	r.visited, r.files, r.again = start, result.Share.Files, time.Time{}
+	r.visited = start
+	r.files = result.Share.Files
+	r.again = time.Time{}
 	if result.Again > 0 {
 		r.again = time.Now().Add(result.Again)
 		for _, path := range files {
@@ -147,9 +154,13 @@ func (w *Watcher) finishScan(r *root, took time.Duration, result Result, allRepo
 	}
 	w.mu.Lock()
 	another := problem != r.problem
-	r.scanned, r.took, r.visited, r.problem = time.Now(), took, time.Time{}, problem
+	r.scanned = time.Now()
+	r.took = took
+	r.visited = time.Time{}
+	r.problem = problem
 	r.err = err
-	r.events, r.dirs = allReported && watchErr == nil && err == nil, len(r.in)
+	r.events = allReported && watchErr == nil && err == nil
+	r.dirs = len(r.in)
 	r.files = result.Share.Files
 	r.again = (time.Time{})
 	if result.Again > 0 {

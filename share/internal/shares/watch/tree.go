@@ -80,7 +80,8 @@ func (t *Tree) collectEvents(ctx context.Context, events <-chan fsnotify.Event, 
 		case <-failures: // some notifications were lost
 			t.markChanged(".", false)
 		case <-rest:
-			rest, late = nil, nil
+			rest = nil
+			late = nil
 			chans.TrySend(t.quiet, struct{}{})
 			continue
 		case <-late:
@@ -135,7 +136,8 @@ func (t *Tree) HasChanged(match func(local string) bool) bool {
 // files that the last scan has left.
 func (t *Tree) BeginScan(whole bool, files int64) {
 	t.dirs.BeginTree(t.root)
-	t.sifted, t.partial = false, (t.partial && !whole) || files > filesMax
+	t.sifted = false
+	t.partial = (t.partial && !whole) || files > filesMax
 	if files > filesMax { // the system keeps each of them open
 		for dir := range t.dirs.uses {
 			t.dirs.Release(dir)

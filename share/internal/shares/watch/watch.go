@@ -221,7 +221,8 @@ func (w *Watcher) Run(ctx context.Context) error {
 
 func (w *Watcher) close() {
 	w.mu.Lock()
-	w.roots, w.changed = map[string]*root{}, true
+	w.roots = map[string]*root{}
+	w.changed = true
 	w.mu.Unlock()
 	if w.dirs.notify != nil {
 		w.dirs.notify.Close()
@@ -264,7 +265,8 @@ func (w *Watcher) reloadWatchedShares(ctx context.Context, collecting *sync.Wait
 			r = &root{path: path, files: record.Files, in: map[string]bool{}, written: map[string]time.Time{}}
 			w.roots[path] = r
 		}
-		r.hidden, r.now = record.Watch.Hidden, true
+		r.hidden = record.Watch.Hidden
+		r.now = true
 	}
 	w.mu.Unlock()
 	for _, r := range gone {
@@ -431,7 +433,8 @@ func (w *Watcher) nextToScan(now time.Time) (first *root, wait time.Duration) {
 			at = earlierTime(came.Add(1), r.first.Add(2*lateMax))
 		}
 		if d := at.Sub(now); first == nil || d < due {
-			first, due = r, d
+			first = r
+			due = d
 		}
 	}
 	return first, min(wait, due)

@@ -36,7 +36,8 @@ type Asker struct {
 // Asker returns the asker for a request that has arrived over a connection.
 func (ru *Rules) Asker(p peer.ID, via node.Via) Asker {
 	a := ru.NeighborAsker(p)
-	a.Via, a.IsOutsider = via, ru.Node.IsOutsider(p)
+	a.Via = via
+	a.IsOutsider = ru.Node.IsOutsider(p)
 	a.isProxied = sync.OnceValue(func() bool { return !ru.Node.IsLocal(p) })
 	a.isMember = sync.OnceValue(func() bool { return ru.IsMember != nil && ru.IsMember(p) })
 	a.wasCalled = sync.OnceValue(func() bool { return ru.wasCalled(p) })

@@ -52,7 +52,8 @@ func (ru *Rules) DropWithheld(found catalog.Holders, from Asker) (rest catalog.H
 			continue
 		}
 		if !ru.isWithheld(found, i) || ru.copiesPin(r, from) {
-			rest.Files, rest.Shares = append(rest.Files, found.Files[i]), append(rest.Shares, r)
+			rest.Files = append(rest.Files, found.Files[i])
+			rest.Shares = append(rest.Shares, r)
 		}
 	}
 	return rest
@@ -60,7 +61,8 @@ func (ru *Rules) DropWithheld(found catalog.Holders, from Asker) (rest catalog.H
 
 // isWithheld reports whether the file with index i is restricted beyond its directory. After an error it is.
 func (ru *Rules) isWithheld(found catalog.Holders, i int) bool {
-	dir, f := found.Shares[i], found.Files[i]
+	dir := found.Shares[i]
+	f := found.Files[i]
 	if dir.IsForPin() && ru.isRestrictedSincePin(dir) {
 		return true
 	}

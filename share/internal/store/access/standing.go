@@ -96,7 +96,8 @@ func (s Situation) AsAnnounced(r catalog.Record) catalog.Record {
 	case report.StandingNearby:
 		r.Scope.LANOnly = true
 	default:
-		r.Kept, r.Scope.Unlisted = true, true
+		r.Kept = true
+		r.Scope.Unlisted = true
 	}
 	return r
 }

@@ -138,7 +138,8 @@ func (ru *Rules) FindNamedShare(share wire.ShareRef, from Asker) (_ catalog.Reco
 		r, ok, _ := ru.Catalog.ByPath(earlier.path) // after an error, the search below decides
 		isContinued := ok && r.Name == earlier.name && (r.ID == earlier.id || r.Watch != nil)
 		if isContinued && isAllowed(r) {
-			r.ID, r.Size = earlier.id, earlier.size
+			r.ID = earlier.id
+			r.Size = earlier.size
 			return r, true
 		}
 	}

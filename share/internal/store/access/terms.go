@@ -24,7 +24,8 @@ type Terms struct {
 
 // NewTerms returns the terms of a peer that is about to start. reachedFar lists the earlier commands with Command.ReachedFar.
 func NewTerms(first Situation, reachedFar []string, goesFar func() bool, networks func() []node.LocalNetwork) *Terms {
-	first.Commands, first.PassedOn = map[string]Command{}, map[string][]string{}
+	first.Commands = map[string]Command{}
+	first.PassedOn = map[string][]string{}
 	for _, id := range reachedFar {
 		first.Commands[id] = Command{ReachedFar: true}
 	}
@@ -79,7 +80,10 @@ func (t *Terms) setFlag(flag *bool, value, widens bool) (changed bool) {
 
 // BeginCommand serves the shares of a command until EndCommand.
 func (t *Terms) BeginCommand(id string, mayGoFar bool) {
-	t.changeCommand(id, func(c *Command) { c.IsRunning, c.MayGoFar = true, mayGoFar })
+	t.changeCommand(id, func(c *Command) {
+		c.IsRunning = true
+		c.MayGoFar = mayGoFar
+	})
 	t.Widened.Ring()
 }
 

@@ -121,7 +121,8 @@ var errFileTooLong = errors.New("the file is too long")
 
 // readLines returns the first line and the valid ones after it, and reports whether there are no others.
 func (l *List) readLines() (first []byte, lines []line, intact bool, err error) {
-	read, invalid := 0, 0
+	read := 0
+	invalid := 0
 	_, err = l.file().Read(fileMax, func(text []byte) error {
 		read += len(text)
 		switch next := (line{length: len(text)}); {
@@ -186,11 +187,14 @@ func (n *line) addEarlier(old *line) {
 		n.Outcome = judgeUpload(n.Bytes, n.Size)
 		return
 	}
-	n.Count, n.Size = n.Count+old.Count, n.Size+old.Size
+	n.Count += old.Count
+	n.Size += old.Size
 	if len(old.Items)+len(n.Items) > report.OfferItemsShown {
-		n.Items, n.length = nil, 0
+		n.Items = nil
+		n.length = 0
 	}
-	n.Items, n.length = append(old.Items, n.Items...), old.length+n.length
+	n.Items = append(old.Items, n.Items...)
+	n.length = old.length + n.length
 }
 
 // selectNewest returns the rows that are within the limits, the last one first.
@@ -201,7 +205,8 @@ func selectNewest(lines []line) (rows []report.Activity) {
 		if next.Action == report.ActivityUpload {
 			used = &uploads
 		}
-		used.rows, used.bytes = used.rows+1, used.bytes+next.length
+		used.rows++
+		used.bytes += next.length
 		if used.rows <= rowsMax && used.bytes <= rowBytesMax {
 			rows = append(rows, next.Activity)
 		}
@@ -256,7 +261,8 @@ func (l *List) replaceFile(h header, rows []report.Activity) error {
 			return err
 		}
 	}
-	h.V, h.RowBytes = version, int64(body.Len())
+	h.V = version
+	h.RowBytes = int64(body.Len())
 	_, err := l.file().Rewrite(func(out io.Writer) error {
 		err := json.NewEncoder(out).Encode(h)
 		body.WriteTo(out)

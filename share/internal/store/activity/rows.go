@@ -86,7 +86,8 @@ func describeSaved(got report.Got) report.ActivityItem {
 		item.Name = filepath.Base(got.Path)
 	}
 	if got.Kind == names.KindFile && got.Path != "" {
-		item.Size, item.Modified = &got.Size, readModTime(got.Path)
+		item.Size = &got.Size
+		item.Modified = readModTime(got.Path)
 	}
 	return item
 }
@@ -113,7 +114,8 @@ func HasChanged(item report.ActivityItem, now fs.FileInfo) bool {
 // DescribeDownload returns the row of a download. All attempts of one day have the same row.
 func DescribeDownload(o report.GetOptions, got report.Got, err error) report.Activity {
 	a := newRow(report.ActivityDownload, err, got.ID.Hex(), string(got.Name), o.Dir, o.Target, string(o.Path), formatDay(time.Now()))
-	a.Items, a.Size = []report.ActivityItem{describeSaved(got)}, got.Size
+	a.Items = []report.ActivityItem{describeSaved(got)}
+	a.Size = got.Size
 	if err != nil && a.Outcome != report.OutcomePartial {
 		a.Items[0] = report.ActivityItem{Name: a.Items[0].Name, Kind: got.Kind, Target: got.Path} // another file may be at that path
 	}
@@ -122,7 +124,8 @@ func DescribeDownload(o report.GetOptions, got report.Got, err error) report.Act
 		a.Here = err == nil && len(got.Sources) > 0
 		return a
 	}
-	a.Peer, a.Others = remote[0].Peer, len(remote)-1
+	a.Peer = remote[0].Peer
+	a.Others = len(remote) - 1
 	if mirror, err := url.Parse(remote[0].Mirror); err == nil {
 		a.Mirror = mirror.Hostname() // the rest of the URL may be secret
 	}
@@ -134,7 +137,9 @@ func DescribeDownload(o report.GetOptions, got report.Got, err error) report.Act
 func DescribeFollowed(f report.Followed, err error) report.Activity {
 	a := newRow(report.ActivityFollow, err, f.Dir, formatDay(time.Now()), fmt.Sprint(err == nil))
 	a.Items = []report.ActivityItem{{Name: string(f.Name), Kind: names.KindDir, Path: f.Dir}}
-	a.Peer, a.Group, a.Size = f.Publisher, f.Group, f.Size
+	a.Peer = f.Publisher
+	a.Group = f.Group
+	a.Size = f.Size
 	return a
 }
 
@@ -149,12 +154,15 @@ func DescribeReceived(o report.Offer, saved []report.Got, err error) report.Acti
 	if a.Tally.IsPartial() {
 		a.Outcome = report.OutcomePartial
 	}
-	a.Alias, a.Text, a.Count = o.Alias, o.Text, max(o.Count, len(saved))
+	a.Alias = o.Alias
+	a.Text = o.Text
+	a.Count = max(o.Count, len(saved))
 	if !o.Sealed { // otherwise From has only stored the files
 		a.Peer = o.From
 	}
 	for _, got := range saved {
-		a.Items, a.Size = append(a.Items, describeSaved(got)), a.Size+got.Size
+		a.Items = append(a.Items, describeSaved(got))
+		a.Size += got.Size
 	}
 	slices.SortFunc(a.Items, func(x, y report.ActivityItem) int { return cmp.Compare(x.Name, y.Name) })
 	if err == nil {
@@ -191,7 +199,8 @@ func DescribeSent(o report.Offer, paths []string, to report.OfferTaker) report.A
 		a.Outcome = report.OutcomeStopped
 	}
 	if to.Peer == "" {
-		a.Alias, a.Browser = "", to.Alias
+		a.Alias = ""
+		a.Browser = to.Alias
 	}
 	a.ID = makeID(a.Action, o.ID, string(a.Peer), a.Browser)
 	if o.Sealed {
@@ -210,7 +219,11 @@ func DescribeSent(o report.Offer, paths []string, to report.OfferTaker) report.A
 func DescribeUpload(to peer.ID, browser string, s report.Share, bytes int64) report.Activity {
 	a := newRow(report.ActivityUpload, nil, string(to), browser, s.Path, string(s.Name), formatDay(time.Now()))
 	a.Items = []report.ActivityItem{{Name: string(s.Name), Kind: s.Kind, Path: s.Path}}
-	a.Peer, a.Browser, a.Size, a.Bytes, a.Outcome = to, browser, max(0, s.Size), bytes, judgeUpload(bytes, s.Size)
+	a.Peer = to
+	a.Browser = browser
+	a.Size = max(0, s.Size)
+	a.Bytes = bytes
+	a.Outcome = judgeUpload(bytes, s.Size)
 	return a
 }
 
@@ -226,9 +239,12 @@ func judgeUpload(bytes, size int64) report.ActivityOutcome {
 func DescribeBrowserFile(browser, path string, size int64, err error) report.Activity {
 	a := newRow(report.ActivityReceive, err)
 	a.ID = makeID(a.Action, browser, filepath.Dir(path), time.Now().Format("2006-01-02 15"), string(a.Outcome), a.Reason)
-	a.Browser, a.Items = browser, []report.ActivityItem{{Name: filepath.Base(path), Kind: names.KindFile}}
+	a.Browser = browser
+	a.Items = []report.ActivityItem{{Name: filepath.Base(path), Kind: names.KindFile}}
 	if err == nil {
-		a.Items[0].Path, a.Items[0].Size, a.Size = path, &size, size
+		a.Items[0].Path = path
+		a.Items[0].Size = &size
+		a.Size = size
 		a.Items[0].Modified = readModTime(path)
 	}
 	return a

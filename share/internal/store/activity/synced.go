@@ -25,9 +25,12 @@ func (l *List) SummarizeSteps(h report.SyncHistory) (rows []report.Activity) {
 			continue
 		}
 		if _, known := indexes[a.ID]; !known {
-			a.Time, a.Alias, a.Here = step.Ended.UTC(), step.By, step.Here
+			a.Time = step.Ended.UTC()
+			a.Alias = step.By
+			a.Here = step.Here
 			a.Items = []report.ActivityItem{{Name: filepath.Base(h.Dir), Kind: names.KindDir, Path: h.Dir}}
-			indexes[a.ID], rows = len(rows), append(rows, a)
+			indexes[a.ID] = len(rows)
+			rows = append(rows, a)
 		}
 		if l.Covers(step.Began) && !l.wasRemovedAfter(a.ID, step.Began) { // otherwise its counts and names include changes that the user wants to hide
 			addStep(&rows[indexes[a.ID]].Changes, step)

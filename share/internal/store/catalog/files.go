@@ -203,7 +203,8 @@ func (c *Catalog) OutboardRange(id content.ID, first, count int64) ([]byte, erro
 			}
 			n := min(count, int64(len(v))/32-first%content.SegmentGroups)
 			out = append(out, v[from:from+32*n]...)
-			first, count = first+n, count-n
+			first += n
+			count -= n
 		}
 		return nil
 	})
@@ -294,7 +295,8 @@ type Holders struct {
 // result.
 func (c *Catalog) FilesOf(ids []content.ID) (map[content.ID]Holders, error) {
 	return queryInReadTx(c.db, func(tx *bbolt.Tx) (map[content.ID]Holders, error) {
-		found, shares := map[content.ID]Holders{}, liveShares{tx, map[Key]*Record{}}
+		found := map[content.ID]Holders{}
+		shares := liveShares{tx, map[Key]*Record{}}
 		for _, id := range ids {
 			if _, again := found[id]; again {
 				continue

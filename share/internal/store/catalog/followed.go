@@ -271,7 +271,8 @@ func (c *Catalog) MarkFollowedFileDamaged(key Key, f FollowedFile, found content
 		if now, _, err := followedFiles.getInTx(tx, k); err != nil || now != f {
 			return err
 		}
-		f.Damaged, marked = found, true
+		f.Damaged = found
+		marked = true
 		v, err := json.Marshal(f)
 		return errors.Join(err, tx.Bucket(bucketFollowedFiles).Put(k, v))
 	})

@@ -47,7 +47,8 @@ func (g *GroupCheck) Matches(index int64, data []byte) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		g.values, g.segment = values, seg
+		g.values = values
+		g.segment = seg
 	}
 	want := g.values[32*(index%content.SegmentGroups):][:32]
 	cv := content.GroupCV(data, index)

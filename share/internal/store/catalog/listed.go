@@ -135,7 +135,8 @@ func (c *Catalog) ListedBefore(to []Audience, before Key) (r Record, ok bool, er
 			return nil
 		}
 		r, _, err = shares.getInTx(tx, newest)
-		r.Key, ok = Key(binary.BigEndian.Uint64(newest)), err == nil
+		r.Key = Key(binary.BigEndian.Uint64(newest))
+		ok = err == nil
 		return err
 	})
 	return r, ok, err
@@ -151,7 +152,8 @@ func (c *Catalog) CountListed(to []Audience, allow func(report.Share) bool, now 
 			isServed := map[string]bool{"": true} // by the result of encodeLimits, which most shares have in common
 			prefix := a.keyPrefix()
 			for k, v := cursor.Seek(prefix); n < max && bytes.HasPrefix(k, prefix); k, v = cursor.Next() {
-				expires, limits := int64(binary.BigEndian.Uint64(v)), v[8:]
+				expires := int64(binary.BigEndian.Uint64(v))
+				limits := v[8:]
 				if _, isKnown := isServed[string(limits)]; !isKnown {
 					share := decodeLimits(string(limits))
 					share.Scope.LANOnly = a.LAN

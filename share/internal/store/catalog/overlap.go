@@ -115,7 +115,8 @@ func (c *Catalog) SharesInside(dir string) ([]Record, error) {
 // HasFilesAt reports whether a share has the file at path, or a file below it.
 func (c *Catalog) HasFilesAt(key Key, path string) (bool, error) {
 	return queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) {
-		files, fileKey := tx.Bucket(bucketFiles), append(key.Bytes(), path...)
+		files := tx.Bucket(bucketFiles)
+		fileKey := append(key.Bytes(), path...)
 		return files.Get(fileKey) != nil || hasKeyWithPrefix(files, append(fileKey, filepath.Separator)), nil
 	})
 }

@@ -40,7 +40,11 @@ func decodeSimpleRecord(v []byte) (r Record, ok bool) {
 		return Record{}, false
 	}
 	r.Name, r.Path = names.Name(name), string(path)
-	r.Kind, r.Files, r.State, r.Stage, r.Own = names.KindFile, 1, report.StateShared, StageLive, true
+	r.Kind = names.KindFile
+	r.Files = 1
+	r.State = report.StateShared
+	r.Stage = StageLive
+	r.Own = true
 	return r, true
 }
 
@@ -61,7 +65,8 @@ func (p *plainJSON) readUpTo(prefix string, end byte) []byte {
 	rest, found := bytes.CutPrefix(p.rest, []byte(prefix))
 	n := bytes.IndexByte(rest, end)
 	if !found || n < 0 {
-		p.failed, p.rest = true, nil
+		p.failed = true
+		p.rest = nil
 		return nil
 	}
 	p.rest = rest[n:]

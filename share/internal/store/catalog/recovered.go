@@ -31,7 +31,8 @@ func (rs Replicas) Recover(files []HashedFile, now time.Time) (recorded []conten
 			if err != nil {
 				return err
 			}
-			recorded, used = append(recorded, f.Record.ID), used.Plus(added)
+			recorded = append(recorded, f.Record.ID)
+			used = used.Plus(added)
 		}
 		return addUsedSpace(tx, used)
 	})
@@ -64,7 +65,8 @@ func (rs Replicas) RecoverDir(list HashedFile, entries iter.Seq2[names.Entry, er
 			if there, err := addFileToReplica(tx, id, &r, Part{e.ID, PartRecord{Size: e.Size}}); err != nil || !there {
 				return errors.Join(err, missing)
 			}
-			r.Size, r.Files = r.Size+e.Size, r.Files+1
+			r.Size += e.Size
+			r.Files++
 		}
 		return errors.Join(putReplicaRecord(tx, id, r), addUsedSpace(tx, used))
 	})

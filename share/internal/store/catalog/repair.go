@@ -134,7 +134,8 @@ func readUntilDamage(fn func()) (damaged bool) {
 // the bucket, or 0 if it can't be read.
 func (s *salvage) readBucketAroundDamage(bucket []byte, fn func(k, v []byte) error) (sequence uint64, err error) {
 	var last, first []byte // the keys beside the gap
-	exists, failed := false, error(nil)
+	exists := false
+	failed := error(nil)
 	visit := func(k, v []byte) bool {
 		failed = fn(bytes.Clone(k), bytes.Clone(v))
 		return failed == nil

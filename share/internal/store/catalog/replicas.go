@@ -184,7 +184,8 @@ func (rs Replicas) PutStored(replica content.ID, files []HashedFile, change func
 
 // putStoredFile records a file in the store, if it is new. The caller must then add it to a replica.
 func putStoredFile(tx *bbolt.Tx, f HashedFile) (Charge, error) {
-	id, size := f.Record.ID, f.Record.Identity.Size
+	id := f.Record.ID
+	size := f.Record.Identity.Size
 	if _, known, err := stored.getInTx(tx, id[:]); known || err != nil {
 		return Charge{}, err
 	}
@@ -224,7 +225,8 @@ func (rs Replicas) RemoveParts(replica, only content.ID) (gone []content.ID, fre
 				return err
 			}
 			if last {
-				gone, freed = append(gone, id), freed.Plus(ChargeOf(p.Size))
+				gone = append(gone, id)
+				freed = freed.Plus(ChargeOf(p.Size))
 			}
 		}
 		if err := deleteKeys(parts, keys); err != nil {

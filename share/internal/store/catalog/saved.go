@@ -238,12 +238,15 @@ const (
 // CompareWithSaved compares a new download with the directory that was last saved at this path, also by an earlier version
 // of this program.
 func (c *Catalog) CompareWithSaved(path string, name names.Name, id content.ID) (at Copy) {
-	key, digest := sha256.Sum256([]byte(path)), name.Digest()
+	key := sha256.Sum256([]byte(path))
+	digest := name.Digest()
 	c.db.View(func(tx *bbolt.Tx) error {
 		value := getOptional(tx, bucketTargets, key[:])
-		named, same := bytes.HasPrefix(value, digest[:]), bytes.HasSuffix(value, id[:])
+		named := bytes.HasPrefix(value, digest[:])
+		same := bytes.HasSuffix(value, id[:])
 		if head, _, ok := decodeSavedHead(getOptional(tx, bucketSaved, key[:])); ok {
-			named, same = head.Name.Digest() == digest, head.ID == id
+			named = head.Name.Digest() == digest
+			same = head.ID == id
 		}
 		switch {
 		case named && same:

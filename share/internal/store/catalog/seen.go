@@ -42,7 +42,8 @@ type Version struct {
 }
 
 func versionKey(publisher peer.ID, name names.Name) []byte {
-	who, digest := sha256.Sum256([]byte(publisher)), name.Digest()
+	who := sha256.Sum256([]byte(publisher))
+	digest := name.Digest()
 	return append(who[:], digest[:]...)
 }
 

@@ -195,7 +195,8 @@ func (c *Catalog) Remove(key Key) error { return c.RemoveUntil(context.Backgroun
 // RemoveUntil is like Remove, but stops after a batch if ctx has ended, because removing a million files
 // takes many seconds. The next Open removes the remaining files.
 func (c *Catalog) RemoveUntil(ctx context.Context, key Key) error {
-	batch, tried := BatchMax, false // tried: deleteContentIndexEntries was called
+	batch := BatchMax
+	tried := false // tried: deleteContentIndexEntries was called
 	for more := true; more; more = more && ctx.Err() == nil {
 		err := c.updateBatched(func(tx *bbolt.Tx) error {
 			more = false
@@ -259,7 +260,8 @@ func (c *Catalog) deleteContentIndexEntries(ctx context.Context, key Key) (compl
 		}
 		var next []byte
 		err := c.updateBatched(func(tx *bbolt.Tx) error {
-			next, complete = nil, true
+			next = nil
+			complete = true
 			contents := tx.Bucket(bucketContents)
 			var own [][]byte
 			read := 0
@@ -275,7 +277,8 @@ func (c *Catalog) deleteContentIndexEntries(ctx context.Context, key Key) (compl
 				}
 			}
 			if next != nil && len(own)*sweepShare < read { // IDs are hashes, so the rest of the bucket is alike
-				next, complete = nil, false
+				next = nil
+				complete = false
 			}
 			return deleteKeys(contents, own)
 		})

@@ -109,7 +109,8 @@ func countPostings(cursor *bbolt.Cursor, digest [32]byte) int {
 // CountWords returns for each word how many shares have it, up to wordCountMax.
 func (c *Catalog) CountWords(words []string) (map[string]int, error) {
 	return queryInReadTx(c.db, func(tx *bbolt.Tx) (map[string]int, error) {
-		counts, cursor := map[string]int{}, tx.Bucket(bucketWords).Cursor()
+		counts := map[string]int{}
+		cursor := tx.Bucket(bucketWords).Cursor()
 		for _, w := range words {
 			counts[w] = countPostings(cursor, names.WordDigest(w))
 		}
@@ -166,7 +167,8 @@ func (c *Catalog) SweptWords(max int) (keys []multihash.Multihash, err error) {
 	kept := NewTopList(max)
 	err = c.db.View(func(tx *bbolt.Tx) error {
 		var last [32]byte
-		shares, swept := int64(0), false
+		shares := int64(0)
+		swept := false
 		offer := func() {
 			if swept {
 				kept.Offer(content.ID(last), -shares)
@@ -175,7 +177,9 @@ func (c *Catalog) SweptWords(max int) (keys []multihash.Multihash, err error) {
 		for k, v := range entriesWithPrefix(tx.Bucket(bucketWords), nil) {
 			if digest := [32]byte(k); digest != last {
 				offer()
-				last, shares, swept = digest, 0, false
+				last = digest
+				shares = 0
+				swept = false
 			}
 			shares++
 			if share := Key(binary.BigEndian.Uint64(k[32:])); !withheld[share] {
@@ -257,7 +261,8 @@ func (j *wordJoin) forEachMatch(words []string, allowed [][]byte, fn func(Record
 		}
 		agreed++
 		if key != at {
-			at, agreed = key, 1
+			at = key
+			agreed = 1
 		}
 		if agreed < len(words) {
 			continue

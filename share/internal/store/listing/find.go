@@ -89,7 +89,8 @@ func Children(r io.ReadSeeker, size int64, dir names.Path) iter.Seq2[names.Entry
 		within = string(dir) + "/"
 	}
 	return func(yield func(names.Entry, error) bool) {
-		entries, more := Within(r, size, dir), true
+		entries := Within(r, size, dir)
+		more := true
 		for more {
 			more = false
 			sub, read := "", 0 // the current subdirectory, and how many of its entries were read
@@ -103,11 +104,13 @@ func Children(r io.ReadSeeker, size int64, dir names.Path) iter.Seq2[names.Entry
 				rest, _ := strings.CutPrefix(string(e.Path), within)
 				name, _, deeper := strings.Cut(rest, "/")
 				if !deeper || name != sub {
-					sub, read = name, 0
+					sub = name
+					read = 0
 				}
 				read++
 				if deeper && read > skipAfter {
-					entries, more = entriesFrom(r, size, within+name+string(rune('/'+1))), true
+					entries = entriesFrom(r, size, within+name+string(rune('/'+1)))
+					more = true
 					break
 				}
 			}
@@ -144,9 +147,11 @@ func seekNearPath(r io.ReadSeeker, size int64, p string, pathOf func(line []byte
 			return fmt.Errorf("%w: entries are out of order", names.ErrBadListing)
 		}
 		if path < p {
-			from, before = at+int64(len(line)), path
+			from = at + int64(len(line))
+			before = path
 		} else {
-			to, after = at, path
+			to = at
+			after = path
 		}
 	}
 	_, err := r.Seek(from, io.SeekStart)

@@ -39,7 +39,8 @@ func (d *Download) Find(ctx context.Context, p names.Path) (e names.Entry, found
 	dials := ctx
 	ctx, cancel := context.WithCancel(ctx)
 	opened := make(chan struct{})
-	d.ended, d.arrived = make(chan struct{}), make(chan struct{}, 1)
+	d.ended = make(chan struct{})
+	d.arrived = make(chan struct{}, 1)
 	d.partial = &fetch.Fetch{Sources: d.Fetch.Sources, Meter: d.Fetch.Meter, ID: d.Fetch.ID, Size: -1, Sink: partialSink{Sink{d.File}, d},
 		Dials: dials, OnDemand: true, Opened: func() { close(opened) }}
 	go func() {
@@ -67,7 +68,9 @@ func (d *Download) Find(ctx context.Context, p names.Path) (e names.Entry, found
 	}
 	cancel()
 	<-d.ended
-	d.Fetch.Size, d.Fetch.Outboard, d.Fetch.Have = size, d.partial.Outboard, d.have
+	d.Fetch.Size = size
+	d.Fetch.Outboard = d.partial.Outboard
+	d.Fetch.Have = d.have
 	return e, found, nil
 }
 

@@ -74,7 +74,8 @@ func (g *Guard) Weigh(doubts Doubts, before, after int64, now time.Time) Loss {
 		clear(g.Asked)
 	}
 	if present := before - held; present >= g.Most || g.IsMostOutdated(now) {
-		g.Most, g.MostAt = present, now
+		g.Most = present
+		g.MostAt = now
 	}
 	return Loss{Lost: Count(doubts) - held, Left: after, Most: g.Most, AskedJustNow: held > 0 && isWithin(g.AskedAt, now, g.BurstFor)}
 }
@@ -90,7 +91,9 @@ func isWithin(since, now time.Time, span time.Duration) bool {
 
 // Ask holds back the doubts of the last call of Weigh, and keeps the map. Later losses are compared with the files that are left.
 func (g *Guard) Ask(doubts Doubts, left int64, now time.Time) {
-	g.Asked, g.AskedAt, g.Most = doubts, now, left
+	g.Asked = doubts
+	g.AskedAt = now
+	g.Most = left
 	g.Settled = Tally{}
 }
 

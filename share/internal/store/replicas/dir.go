@@ -62,7 +62,8 @@ func (h *replicaDownload) downloadDir(ctx context.Context) error {
 	h.batch = append(h.batch, found...)
 	verified := h.findVerifiedSince()
 	return h.flushBatch(func(r *catalog.ReplicaRecord) {
-		r.Stage, r.Kind, r.Size, r.Files, r.Verified = catalog.ReplicaComplete, names.KindDir, t.Size, t.Files, verified.UnixNano()
+		r.Stage, r.Kind, r.Size, r.Files = catalog.ReplicaComplete, names.KindDir, t.Size, t.Files
+		r.Verified = verified.UnixNano()
 	})
 }
 
@@ -179,7 +180,8 @@ func (h *replicaDownload) Saved(local string, f catalog.HashedFile) error {
 func (h *replicaDownload) flushBatch(change func(*catalog.ReplicaRecord)) error {
 	h.mu.Lock()
 	batch := h.batch
-	h.batch, h.bytes = nil, 0
+	h.batch = nil
+	h.bytes = 0
 	h.mu.Unlock()
 	if len(batch) > 0 {
 		if err := h.written.Sync(); err != nil {

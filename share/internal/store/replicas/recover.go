@@ -76,13 +76,15 @@ func (s *Store) Recover(ctx context.Context) error {
 			strays[i].Kind = names.KindDir
 			listings = append(listings, f)
 		} else {
-			batch, bytes = append(batch, f), bytes+strays[i].Size
+			batch = append(batch, f)
+			bytes += strays[i].Size
 		}
 		if len(batch) == catalog.BatchMax || bytes >= flushBytes || i == len(strays)-1 {
 			if err := s.recordFilesAsReplicas(batch); err != nil {
 				return err
 			}
-			batch, bytes = nil, 0
+			batch = nil
+			bytes = 0
 		}
 	}
 	for _, f := range listings {

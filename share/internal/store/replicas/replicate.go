@@ -186,7 +186,8 @@ func (h *replicaDownload) findSources(ctx context.Context) {
 
 func (h *replicaDownload) downloadFile(ctx context.Context) error {
 	whole := func(r *catalog.ReplicaRecord) {
-		r.Stage, r.Kind, r.Files, r.Size, r.Verified = catalog.ReplicaComplete, names.KindFile, 1, r.Bytes, time.Now().UnixNano()
+		r.Stage, r.Kind, r.Files, r.Size = catalog.ReplicaComplete, names.KindFile, 1, r.Bytes
+		r.Verified = time.Now().UnixNano()
 	}
 	stored, there, err := h.store.Catalog.Replicas.GetStored(h.id)
 	if err != nil {

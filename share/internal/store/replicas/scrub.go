@@ -63,7 +63,8 @@ func (s *scrubRun) scrubReplica(ctx context.Context, id content.ID) error {
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
-			unrepaired, errs = append(unrepaired, p.ID), append(errs, err)
+			unrepaired = append(unrepaired, p.ID)
+			errs = append(errs, err)
 		}
 	}
 	attrs := s.store.selectAttrs(ctx, id, unrepaired...)

@@ -22,7 +22,9 @@ const filesParallel = 32
 
 // Save saves the directory as parent/base. The parameter target is the full path of the result.
 func (t *Tree) Save(ctx context.Context, parent *os.Root, base, target string) error {
-	t.parent, t.base, t.Target = parent, base, target
+	t.parent = parent
+	t.base = base
+	t.Target = target
 	if s := t.job.Seeding; s != nil {
 		s.Folder = target
 	}

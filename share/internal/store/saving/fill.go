@@ -27,7 +27,8 @@ func (t *Tree) saveFilesIntoDir(ctx context.Context, root *os.Root) error {
 		if err = disk.NoSpace(err); err != nil && !errors.Is(err, report.ErrNoSpace) {
 			return err
 		}
-		t.Key, t.Unrecorded = key, err != nil
+		t.Key = key
+		t.Unrecorded = err != nil
 	}
 	t.job.Meter.Begin(report.PhaseVerifying, t.Size)
 	t.records = make(chan []catalog.HashedFile) // unbuffered, so that saving waits if a batch is full before the previous one was written
@@ -66,7 +67,10 @@ func (t *Tree) saveFilesIntoDir(ctx context.Context, root *os.Root) error {
 // root. The argument fresh is true if root is empty. The Store must call Sync of the TreeSync before it
 // records the files, and must not request the same content twice.
 func (t *Tree) FillStore(ctx context.Context, store Store, root *os.Root, on *disk.TreeSync, fresh bool) error {
-	t.store, t.Target, t.disk, t.fresh, t.duplicates = store, root.Name(), on, fresh, duplicateFinder{}
+	t.store, t.Target = store, root.Name()
+	t.disk = on
+	t.fresh = fresh
+	t.duplicates = duplicateFinder{}
 	return newFiller(t, root, false).run(ctx)
 }
 

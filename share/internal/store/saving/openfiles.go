@@ -44,7 +44,8 @@ func (o *openFiles) renameDir(parent *os.Root, from, to string) error {
 		defer f.mu.Unlock()
 		f.file.Close()
 	}
-	dir, err := to, osfile.RenameIn(parent, from, to)
+	dir := to
+	err := osfile.RenameIn(parent, from, to)
 	if err != nil {
 		dir = from
 	}

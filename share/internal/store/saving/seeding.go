@@ -51,7 +51,8 @@ func (s *localGroups) openCandidateFiles(size int64) ([]*os.File, error) {
 			return
 		}
 		if info, err := f.Stat(); err == nil && info.Size() > 0 {
-			s.old, s.oldSize = f, info.Size()
+			s.oldSize = info.Size()
+			s.old = f
 		}
 	}
 	v := s.target

@@ -106,7 +106,8 @@ func (s *Seeds) Close() {
 // seed only costs a download.
 func (s *Seeds) indexDirs(ctx context.Context) error {
 	s.walk.Do(func() {
-		s.bySize, s.byName = map[int64]*seedSize{}, map[string][]seedFile{}
+		s.bySize = map[int64]*seedSize{}
+		s.byName = map[string][]seedFile{}
 		files := 0
 		if s.samePath {
 			return
@@ -253,7 +254,8 @@ func (f *duplicateFinder) add(e names.Entry) {
 
 func (f *duplicateFinder) indexRepeatedContent() {
 	slices.Sort(f.seen)
-	f.repeated, f.first = map[uint64]struct{}{}, map[content.ID]string{}
+	f.repeated = map[uint64]struct{}{}
+	f.first = map[content.ID]string{}
 	for i := 1; i < len(f.seen) && len(f.repeated) < duplicatesMax; i++ {
 		if f.seen[i] == f.seen[i-1] {
 			f.repeated[f.seen[i]] = struct{}{}

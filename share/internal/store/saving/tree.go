@@ -172,7 +172,8 @@ func (t *Tree) pathInPart(e names.Entry) (relative names.Path, inside bool) {
 
 // setRootAndOpenSync sets the directory to be filled. The caller closes t.disk.
 func (t *Tree) setRootAndOpenSync(root *os.Root, files int64) (err error) {
-	t.root, t.system = root, t.job.System.On(root)
+	t.system = t.job.System.On(root)
+	t.root = root
 	t.disk, err = disk.OpenTreeSync(root, files)
 	return err
 }

@@ -141,8 +141,11 @@ func (b *Book) reloadAndCheckUsable() error {
 
 // replaceEntries replaces the entries of the book with the parsed lines of the file. The caller holds b.mu.
 func (b *Book) replaceEntries(lines []bookLine, file fs.FileInfo) {
-	b.lines, b.file, b.sure = lines, file, false
-	b.blocks, b.fault = map[report.Blocked]bool{}, nil
+	b.lines = lines
+	b.file = file
+	b.sure = false
+	b.blocks = map[report.Blocked]bool{}
+	b.fault = nil
 	for i, l := range lines {
 		if l.blocksUnknown && b.fault == nil {
 			b.fault = &bookError{i + 1, l.problem}

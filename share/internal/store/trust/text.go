@@ -83,7 +83,8 @@ func parseBook(data []byte) ([]bookLine, error) {
 		l.parseText()
 		keys := entryKeys(l.entry)
 		if slices.ContainsFunc(keys, func(k string) bool { return seen[k] }) {
-			l.entry, l.problem = nil, "it repeats an entry above"
+			l.entry = nil
+			l.problem = "it repeats an entry above"
 		} else {
 			for _, k := range keys {
 				seen[k] = true
@@ -105,7 +106,8 @@ func (l *bookLine) parseText() {
 	case strings.HasPrefix(text, "version "):
 		l.problem = fmt.Sprintf("%q is not the expected %q: a newer p2pshare may have written it", names.Escape(shortenText(text)), bookVersion)
 	}
-	kind, rest := text, ""
+	kind := text
+	rest := ""
 	if i := strings.IndexFunc(text, unicode.IsSpace); i >= 0 {
 		kind, rest = text[:i], text[i:]
 	}
@@ -128,7 +130,8 @@ func (l *bookLine) parseText() {
 func (l *bookLine) parseBlockEntry(rest string) {
 	words := strings.Fields(rest)
 	if len(words) == 0 {
-		l.problem, l.blocksUnknown = "the peer ID or content ID to block is missing", true
+		l.problem = "the peer ID or content ID to block is missing"
+		l.blocksUnknown = true
 		return
 	}
 	b := report.Blocked{}
@@ -140,7 +143,8 @@ func (l *bookLine) parseBlockEntry(rest string) {
 		b.Peer, err = names.ParsePeerID(who)
 	}
 	if err != nil {
-		l.problem, l.blocksUnknown = fmt.Sprintf("%q is neither a device ID nor a content ID, so it is unknown what to block", names.Escape(shortenText(words[0]))), true
+		l.problem = fmt.Sprintf("%q is neither a device ID nor a content ID, so it is unknown what to block", names.Escape(shortenText(words[0])))
+		l.blocksUnknown = true
 		return
 	}
 	l.entry = b

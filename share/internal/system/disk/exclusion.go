@@ -86,7 +86,8 @@ func readMissingPath(text, dir, workDir string) []string {
 	}
 	local, isInside := findBelow(dir, named)
 	if rest, isRelative := strings.CutPrefix(slashed, "./"); isRelative && !isInside {
-		local, isInside = path.Clean(rest), true
+		local = path.Clean(rest)
+		isInside = true
 	}
 	if !isInside || local == "." {
 		return []string{text}

@@ -37,7 +37,8 @@ func CountExcluded(ctx context.Context, dir string, exclusions [][]string) (coun
 	defer c.root.Close()
 	entries, _ := ReadNames(c.root, ".")
 	if isCaseInsensitiveDir(c.root, entries) {
-		c.all, c.foldCase = c.all.ignoringCase(), true
+		c.all = c.all.ignoringCase()
+		c.foldCase = true
 	}
 	c.countDir(ctx, ".", false, nil)
 	return c.counts, len(entries) == 0, ctx.Err()
@@ -60,7 +61,8 @@ func (c *exclusionCounter) countDir(ctx context.Context, dir string, isDirExclud
 			return
 		}
 		local := path.Join(dir, entry.Name())
-		seen, isDir := names.Normalize(local), c.leadsToDir(local, entry)
+		seen := names.Normalize(local)
+		isDir := c.leadsToDir(local, entry)
 		isExcluded := isDirExcluded || c.all.excludesPath(seen, isDir)
 		effective := slices.Clip(inherited)
 		if isExcluded && !isDirExcluded {

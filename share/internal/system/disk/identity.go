@@ -133,7 +133,8 @@ const mappedFor = 2 * time.Minute
 // the hashing began. The file is then read again, unless it is larger than ReadWholeMax and its times are older than mappedFor.
 // The reason is that on disks in memory, a write may not change the times of a file.
 func (f Identity) SettledInPlace(written bool, start time.Time) Identity {
-	at, from := f.lastChangeTime(), start.Add(-f.timePrecision())
+	at := f.lastChangeTime()
+	from := start.Add(-f.timePrecision())
 	if written {
 		from = start.Add(-mappedFor)
 	}

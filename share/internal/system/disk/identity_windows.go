@@ -116,7 +116,8 @@ func IdentifyNumbered(path string) (Identity, error) {
 func AddNumber(id Identity, f *os.File) Identity {
 	var info windows.ByHandleFileInformation
 	if withHandle(f, func(h windows.Handle) error { return windows.GetFileInformationByHandle(h, &info) }) == nil {
-		id.Dev, id.Ino = uint64(info.VolumeSerialNumber), uint64(info.FileIndexHigh)<<32|uint64(info.FileIndexLow)
+		id.Dev = uint64(info.VolumeSerialNumber)
+		id.Ino = uint64(info.FileIndexHigh)<<32 | uint64(info.FileIndexLow)
 	}
 	return id
 }

@@ -42,7 +42,8 @@ func (w *Walker) loadIgnorePatterns(in *os.Root, base string, names []string, ig
 	}
 	if (ignored != nil || w.excluded != nil || w.alsoExcluded != nil) && isCaseInsensitiveDir(in, names) {
 		// From now on, w.excluded ignores case everywhere, even in directories on other disks.
-		ignored, w.excluded = ignored.ignoringCase(), w.excluded.ignoringCase()
+		ignored = ignored.ignoringCase()
+		w.excluded = w.excluded.ignoringCase()
 		w.alsoExcluded = w.alsoExcluded.ignoringCase()
 	}
 	return ignored, nil
@@ -140,7 +141,8 @@ func CheckRuleText(rule string) error {
 
 func parseIgnore(text []byte) (list []Pattern, problems []ignoreProblem) {
 	for n, line := range SplitIgnoreText(text) {
-		bare, exact := strings.TrimSpace(line), trimTrailingSpaces(line)
+		bare := strings.TrimSpace(line)
+		exact := trimTrailingSpaces(line)
 		if bare == "" || line[0] == '#' {
 			continue
 		}
@@ -306,7 +308,8 @@ func (x *PatternIndex) add(p Pattern, at int) {
 // Add adds a pattern that matches only texts with this prefix and this suffix.
 func (x *PatternIndex) Add(prefix, suffix string, at int) {
 	if x.starts == nil {
-		x.starts, x.ends = map[string][]int{}, map[string][]int{}
+		x.starts = map[string][]int{}
+		x.ends = map[string][]int{}
 		x.startLengths, x.endLengths = map[byte][]int{}, map[byte][]int{}
 	}
 	prefix, suffix = strings.Map(foldRune, prefix), strings.Map(foldRune, suffix)
@@ -394,6 +397,8 @@ func (s *patterns) ignoringCase() *patterns {
 		return s
 	}
 	folding := *s
-	folding.fold, folding.around, folding.beside = true, s.around.ignoringCase(), s.beside.ignoringCase()
+	folding.fold = true
+	folding.around = s.around.ignoringCase()
+	folding.beside = s.beside.ignoringCase()
 	return &folding
 }

@@ -79,7 +79,8 @@ func (w *Walker) isExcludedByRealPath(local string, link, dir bool) bool {
 			end = len(real)
 		}
 		ignored, err := w.loadPatternsAlongPath(path.Dir(real[:end]))
-		seen, isDir := names.Normalize(real[:end]), dir || end < len(real)
+		seen := names.Normalize(real[:end])
+		isDir := dir || end < len(real)
 		if err != nil || w.isExcluded(seen, isDir, ignored) {
 			return true // err is not reported here, because the walk reports it when it reaches that directory
 		}

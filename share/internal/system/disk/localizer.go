@@ -73,7 +73,8 @@ func (l *Localizer) Path(p names.Path) (local string, renamed bool, err error) {
 	l.Last = p
 
 	parts := strings.Split(string(p), "/")
-	above, name := parts[:len(parts)-1], parts[len(parts)-1]
+	above := parts[:len(parts)-1]
+	name := parts[len(parts)-1]
 	depth := 1 // number of directories in l.dirs that also contain p
 	for depth < len(l.dirs) && depth <= len(above) && l.dirs[depth].name == above[depth-1] {
 		depth++
@@ -94,7 +95,8 @@ func (l *Localizer) Path(p names.Path) (local string, renamed bool, err error) {
 func (l *Localizer) enterDir(name, local string) {
 	d := localDir{name: name, local: local, taken: map[siblingKey]struct{}{}, next: map[siblingKey]int{}}
 	if l.There != nil && l.sys.FoldCase && !l.sys.respells {
-		d.own, d.ownKeys = map[string]struct{}{}, map[siblingKey]struct{}{}
+		d.own = map[string]struct{}{}
+		d.ownKeys = map[siblingKey]struct{}{}
 		for _, own := range l.There(local) {
 			d.own[own], d.ownKeys[nameCollisionKey(own)] = struct{}{}, struct{}{}
 		}
@@ -139,10 +141,12 @@ func NumberedName(name string, number int) string {
 func MarkedName(name, mark string) string {
 	stem, ext := splitExt(name)
 	if strings.Contains(ext, " ") {
-		stem, ext = name, ""
+		stem = name
+		ext = ""
 	}
 	if archive, ok := strings.CutSuffix(stem, ".tar"); ok && archive != "" {
-		stem, ext = archive, ".tar"+ext
+		stem = archive
+		ext = ".tar" + ext
 	}
 	return cutBytes(stem, max(0, names.NameBytesMax-len(mark)-len(ext))) + mark + ext
 }

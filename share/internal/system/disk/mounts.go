@@ -45,7 +45,8 @@ func NewMounts(home string) *Mounts {
 // Check returns report.ErrNotMounted if dir is at or below a recorded mount point where no disk is mounted
 // now. Otherwise it records the mount point of dir. dir need not exist.
 func (m *Mounts) Check(dir string) error {
-	known, real := m.readSavedMountPoints(), realPath(dir)
+	known := m.readSavedMountPoints()
+	real := realPath(dir)
 	mounted := sync.OnceValue(func() []string { return readMountPoints(mountInfo, 4) }) // takes longer than all the rest
 	for _, at := range known {
 		if !IsWithin(real, at) || IsMountPoint(at) || slices.Contains(mounted(), at) { // mountInfo also lists bind mounts, which IsMountPoint misses if they have their parent's device number
@@ -210,7 +211,9 @@ func CheckHome(dir string) error {
 // findUnmountedFstabEntry returns the mount point of the disk to which dir belongs according to fstab, if that disk is
 // not mounted. Otherwise it returns "".
 func findUnmountedFstabEntry(dir, fstab, mountInfo string) string {
-	real, mounted, on := realPath(dir), readMountPoints(mountInfo, 4), ""
+	real := realPath(dir)
+	mounted := readMountPoints(mountInfo, 4)
+	on := ""
 	for _, at := range mounted {
 		if IsWithin(real, at) && len(at) > len(on) {
 			on = at

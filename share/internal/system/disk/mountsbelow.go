@@ -15,7 +15,8 @@ type InnerMounts struct {
 
 // ListBelow returns the mount points below dir.
 func (m *Mounts) ListBelow(dir string) InnerMounts {
-	real, mounted := realPath(dir), readMountPoints(mountInfo, 4)
+	real := realPath(dir)
+	mounted := readMountPoints(mountInfo, 4)
 	return InnerMounts{Listed: len(mounted) > 0, Mounted: selectBelow(real, mounted),
 		Expected: selectBelow(real, slices.Concat(m.readSavedMountPoints(), readMountPoints(fstab, 1)))}
 }

@@ -58,7 +58,8 @@ var errNoPattern = errors.New("is not a valid pattern")
 // ParsePattern parses a pattern in which '!' has no special meaning; see ReadPattern.
 func ParsePattern(text string) (p Pattern, err error) {
 	glob, dirOnly := strings.CutSuffix(text, "/")
-	p.dirOnly, p.deep = dirOnly, !strings.Contains(glob, "/")
+	p.dirOnly = dirOnly
+	p.deep = !strings.Contains(glob, "/")
 	glob = names.Normalize(strings.TrimPrefix(glob, "/"))
 	p.start = glob
 	if i := strings.IndexAny(glob, `*?[\`); i >= 0 {
@@ -163,7 +164,8 @@ func parseClass(text string) (t token, n int) {
 			if named == nil {
 				return t, -1
 			}
-			t.class, rest = append(t.class, runeRange{named: named}), after
+			t.class = append(t.class, runeRange{named: named})
+			rest = after
 			continue
 		}
 		from, ok := next()
@@ -270,8 +272,10 @@ func foldRune(r rune) rune {
 // match one more character. If that fails as well, the last "**/" must match one more directory. Earlier
 // stars need not be tried again, because the last one can match the same text.
 func matchTokens(tokens []token, text string, fold bool) bool {
-	star, starAt := -1, 0
-	dirs, dirsAt := -1, 0
+	star := -1
+	starAt := 0
+	dirs := -1
+	dirsAt := 0
 	for i, at := 0, 0; ; {
 		if i < len(tokens) {
 			switch t := tokens[i]; t.kind {
@@ -279,16 +283,19 @@ func matchTokens(tokens []token, text string, fold bool) bool {
 				return true
 			case tokenStar:
 				i++
-				star, starAt = i, at
+				star = i
+				starAt = at
 				continue
 			case tokenDirs:
 				i++
-				dirs, dirsAt = i, at
+				dirs = i
+				dirsAt = at
 				star = -1
 				continue
 			default:
 				if r, n := utf8.DecodeRuneInString(text[at:]); n > 0 && t.matchesRune(r, fold) {
-					i, at = i+1, at+n
+					i++
+					at += n
 					continue
 				}
 			}
@@ -298,7 +305,8 @@ func matchTokens(tokens []token, text string, fold bool) bool {
 		if star >= 0 && starAt < len(text) && text[starAt] != '/' {
 			_, n := utf8.DecodeRuneInString(text[starAt:])
 			starAt += n
-			i, at = star, starAt
+			i = star
+			at = starAt
 			continue
 		}
 		slash := -1
@@ -309,6 +317,8 @@ func matchTokens(tokens []token, text string, fold bool) bool {
 			return false
 		}
 		dirsAt += slash + 1
-		i, at, star = dirs, dirsAt, -1
+		i = dirs
+		at = dirsAt
+		star = -1
 	}
 }

@@ -21,7 +21,8 @@ const (
 )
 
 func readXattrs(f *os.File) (access []byte, notes map[string][]byte) {
-	fd, buf := int(f.Fd()), make([]byte, attributeMax)
+	fd := int(f.Fd())
+	buf := make([]byte, attributeMax)
 	if n, err := unix.Fgetxattr(fd, accessACL, buf); err == nil {
 		access = append([]byte{}, buf[:n]...)
 	}

@@ -153,7 +153,8 @@ func (r *Rules) listEntries(dir string) ([]string, error) {
 // AfterRename returns the rules as they will be when the directory from has been renamed.
 func (r *Rules) AfterRename(from, to string) *Rules {
 	after := *r
-	after.dirs, after.walker.moved = map[string]dirRules{}, renamedDir{from + "/", to + "/"}
+	after.dirs = map[string]dirRules{}
+	after.walker.moved = renamedDir{from + "/", to + "/"}
 	return &after
 }
 

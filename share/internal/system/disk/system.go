@@ -147,7 +147,8 @@ func (sys System) OtherSpelling(root *os.Root, name string) string {
 	if _, err := root.Lstat(name); err != nil {
 		return ""
 	}
-	there, key := NamesIn(root, "."), nameCollisionKey(name)
+	there := NamesIn(root, ".")
+	key := nameCollisionKey(name)
 	if slices.Contains(there, names.NFC(name)) {
 		return ""
 	}

@@ -288,7 +288,8 @@ func mayBeTemporary(err error) bool {
 // Walk visits all entries below the root until ctx ends. It returns the first error of Visit, or of reading
 // the root itself. Other directories that can't be read are reported as problems.
 func (w *Walker) Walk(ctx context.Context) error {
-	w.ctx, w.excluded = ctx, newPatterns("", w.Exclude, nil)
+	w.excluded = newPatterns("", w.Exclude, nil)
+	w.ctx = ctx
 	w.alsoExcluded = newPatterns("", w.AlsoExclude, nil)
 	w.linked = linkedDirs{at: map[string]string{}, ignored: map[string]*patterns{}, deep: map[string]bool{}}
 	info, err := StatIn(w.Root, ".")
@@ -367,7 +368,8 @@ func (w *Walker) walkDir(dir string, ignored *patterns, chain []Identity) error 
 		if f.trouble != nil {
 			f.kept = new(bool)
 			order = append(order, f)
-			f.key, f.last = string(c.Path)+"/", true
+			f.key = string(c.Path) + "/"
+			f.last = true
 		}
 		order = append(order, f)
 		// Visit a directory with an unusual mode as well, so that the attributes get its mode. Leave it out
@@ -407,7 +409,9 @@ func (w *Walker) walkDir(dir string, ignored *patterns, chain []Identity) error 
 		case f.Dir && !f.empty:
 			err = w.walkDir(f.Local, ignored, append(slices.Clip(chain), IdentityOf(f.Info)))
 			if closed, ok := errors.AsType[*closedDir](err); ok {
-				f.trouble, f.kept, f.last = closed.err, new(bool), true
+				f.trouble = closed.err
+				f.kept = new(bool)
+				f.last = true
 				err = w.keepAndReportUnreadable(f, ignored)
 			}
 		default:

@@ -108,7 +108,8 @@ func (j *jpegReader) readUntilScan(ctx context.Context) ([]byte, error) {
 		case marker == markerScan:
 			return body, nil
 		case marker == markerBaseline || marker == markerExtended || marker == markerProgressive:
-			j.progressive, ok = marker == markerProgressive, j.readFrame(body)
+			ok = j.readFrame(body)
+			j.progressive = marker == markerProgressive
 		case marker == markerHuffman:
 			ok = j.readHuffmanTables(body)
 		case marker == markerQuantization:
@@ -163,7 +164,8 @@ func (j *jpegReader) readFrame(b []byte) (ok bool) {
 func (j *jpegReader) readQuantizationTables(b []byte) (ok bool) {
 	for len(b) > 64 && b[0]&^0x13 == 0 {
 		if hasWideValues := b[0]&0x10 != 0; hasWideValues {
-			j.dcSteps[b[0]&3], b = readUint16(b[1:]), skipBytes(b, 1+128)
+			j.dcSteps[b[0]&3] = readUint16(b[1:])
+			b = skipBytes(b, 1+128)
 		} else {
 			j.dcSteps[b[0]], b = int(b[1]), b[1+64:]
 		}

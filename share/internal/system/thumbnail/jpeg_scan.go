@@ -37,9 +37,11 @@ func (j *jpegReader) readScan(ctx context.Context, header []byte) error {
 		}
 		c := channel{component: &j.components[i], dc: &j.dc[named[1]>>4], ac: &j.ac[named[1]&3]}
 		c.means = image.NewGray(image.Rect(0, 0, units.X*c.sampling.X, units.Y*c.sampling.Y))
-		c.blocks, c.step = c.sampling, j.dcSteps[c.quantization]
+		c.blocks = c.sampling
+		c.step = j.dcSteps[c.quantization]
 		if j.progressive {
-			c.ac, c.step = nil, c.step<<(approximation&15)
+			c.ac = nil
+			c.step <<= approximation & 15
 		}
 		channels = append(channels, c)
 	}
@@ -80,13 +82,16 @@ func (j *jpegReader) takeInterval() []byte {
 	for {
 		i := bytes.IndexByte(j.rest, 0xff)
 		if i < 0 || i == len(j.rest)-1 {
-			data, j.rest = append(data, j.rest...), nil
+			data = append(data, j.rest...)
+			j.rest = nil
 			return data
 		}
-		data, j.rest = append(data, j.rest[:i]...), j.rest[i:]
+		data = append(data, j.rest[:i]...)
+		j.rest = j.rest[i:]
 		switch next := j.rest[1]; {
 		case next == 0:
-			data, j.rest = append(data, 0xff), j.rest[2:]
+			data = append(data, 0xff)
+			j.rest = j.rest[2:]
 		case next == 0xff: // padding
 			j.rest = j.rest[1:]
 		case next&^7 == markerRestart:
@@ -191,7 +196,8 @@ func (r *bitReader) peekBits() uint64 {
 func (r *bitReader) readDC(t *huffmanTable) (difference int) {
 	window := r.peekBits()
 	c := t.findCode(window)
-	r.at, r.badCode = r.at+uint(c.bits), r.badCode || c.bits == 0
+	r.at += uint(c.bits)
+	r.badCode = r.badCode || c.bits == 0
 	mask := 1<<c.valueBits - 1
 	value := int(window>>(64-c.bits)) & mask
 	if value <= mask/2 { // the lower half stands for negative numbers
@@ -203,14 +209,17 @@ func (r *bitReader) readDC(t *huffmanTable) (difference int) {
 // skipAC skips the rest of a block. Most of the time for a photo is spent here.
 func (r *bitReader) skipAC(t *huffmanTable) {
 	for k := uint16(1); k < 64; {
-		window, used := r.peekBits(), uint(0)
+		window := r.peekBits()
+		used := uint(0)
 		for k < 64 && used <= windowBits-pairBitsMax {
 			c := t.findCode(window)
 			if c.bits == 0 {
 				r.badCode = true
 				return
 			}
-			window, used, k = window<<(c.bits&63), used+uint(c.bits), k+c.advance
+			window <<= c.bits & 63
+			used += uint(c.bits)
+			k += c.advance
 		}
 		r.at += used
 	}

@@ -11,10 +11,12 @@ import (
 func shrinkPicture(picture image.Image) *image.RGBA {
 	from := picture.Bounds()
 	longer := max(from.Dx(), from.Dy(), SideMax)
-	width, height := max(1, from.Dx()*SideMax/longer), max(1, from.Dy()*SideMax/longer)
+	width := max(1, from.Dx()*SideMax/longer)
+	height := max(1, from.Dy()*SideMax/longer)
 	small := image.NewRGBA(image.Rect(0, 0, width, height))
 	row := image.NewRGBA(image.Rect(0, 0, from.Dx(), 1))
-	columns, area := findOverlaps(from.Dx(), width), int64(from.Dx())*int64(from.Dy())
+	columns := findOverlaps(from.Dx(), width)
+	area := int64(from.Dx()) * int64(from.Dy())
 	sums := make([][3]int64, width)
 	for y, rows := range findOverlaps(from.Dy(), height) {
 		clear(sums)

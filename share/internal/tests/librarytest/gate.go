@@ -31,6 +31,7 @@ func (p *Peer) HoldUploads(after int) (release func()) {
 	p.gate.mu.Lock()
 	defer p.gate.mu.Unlock()
 	opened := make(chan struct{})
-	p.gate.left, p.gate.opened = after, opened
+	p.gate.left = after
+	p.gate.opened = opened
 	return sync.OnceFunc(func() { close(opened) })
 }

@@ -87,7 +87,8 @@ func (l *Liar) Honest(tag uint32, q wire.DataRequest) []byte {
 func (l *Liar) Span(tag uint32, q wire.DataRequest, twist func(i int64, group []byte) []byte) []byte {
 	var b []byte
 	for i := q.First; i < q.First+q.Count; i++ {
-		kind, group := wire.FrameData, bytes.Clone(l.Group(i))
+		kind := wire.FrameData
+		group := bytes.Clone(l.Group(i))
 		if i == q.First+q.Count-1 {
 			kind = wire.FrameLast
 		}

@@ -48,7 +48,8 @@ var ManifestLies = []struct {
 	}},
 	{Name: "expired", NotNow: true, Answer: func(t *testing.T, p Publisher, name names.Name, id content.ID) []byte {
 		m := p.Manifest(name, id, 10)
-		m.Issued, m.Expires = m.Issued.AddDate(-1, 0, 0), m.Expires.AddDate(-1, 0, 0)
+		m.Issued = m.Issued.AddDate(-1, 0, 0)
+		m.Expires = m.Expires.AddDate(-1, 0, 0)
 		return ManifestLine(p.Sign(t, m))
 	}},
 	{Name: "sequence number from the far future", NotNow: true, Answer: func(t *testing.T, p Publisher, name names.Name, id content.ID) []byte {
@@ -58,7 +59,8 @@ var ManifestLies = []struct {
 	}},
 	{Name: "issued in the far future", NotNow: true, Answer: func(t *testing.T, p Publisher, name names.Name, id content.ID) []byte {
 		m := p.Manifest(name, id, 10)
-		m.Issued, m.Expires = m.Issued.AddDate(1, 0, 0), m.Expires.AddDate(1, 0, 0)
+		m.Issued = m.Issued.AddDate(1, 0, 0)
+		m.Expires = m.Expires.AddDate(1, 0, 0)
 		return ManifestLine(p.Sign(t, m))
 	}},
 	{Name: "publisher is not the signer", Answer: func(t *testing.T, p Publisher, name names.Name, id content.ID) []byte {

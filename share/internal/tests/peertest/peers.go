@@ -73,7 +73,8 @@ func Start(t *testing.T, bootstrap []peer.AddrInfo, hs Handlers) *node.Node {
 func runNode(t *testing.T, c node.Config, handle func(*node.Node)) *node.Node {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
-	c.Listen, c.NoMulticast = []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/tcp/0")}, true
+	c.Listen = []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/tcp/0")}
+	c.NoMulticast = true
 	n, err := NewNode(ctx, t, c)
 	if err != nil {
 		t.Fatal(err)

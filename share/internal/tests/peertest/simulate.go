@@ -42,7 +42,8 @@ func NewNode(ctx context.Context, t *testing.T, c node.Config) (*node.Node, erro
 		if err != nil {
 			return nil, err
 		}
-		c.Host, c.NoDHT = h, true
+		c.Host = h
+		c.NoDHT = true
 	}
 	return node.New(ctx, c)
 }

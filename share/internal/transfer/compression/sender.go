@@ -57,7 +57,8 @@ func (s *Sender) Shrink(piece []byte, rate Rate, workBegan time.Time) (length in
 	length = len(piece)
 	l := s.chooseLevel(rate)
 	if rate == RateUnknown && length < PieceMax && s.guessed < guessedMax {
-		l, s.guessed = levelStrong, s.guessed+length
+		l = levelStrong
+		s.guessed += length
 	}
 	if l != levelNone && length >= pieceMin && !looksRandom(piece) {
 		length = s.encoders.compressInPlace(piece, l, length-length/savingFraction)

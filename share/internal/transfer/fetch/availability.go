@@ -227,7 +227,8 @@ func (h *havesAnswer) mergeAnswer(a wire.MetaAnswer, first int64) (nextFirst int
 		return 0, wire.ErrMalformed
 	}
 	groups := content.GroupCount(a.Size)
-	h.size, h.all = a.Size, a.All
+	h.size = a.Size
+	h.all = a.All
 	next := first
 	for _, r := range a.Haves {
 		if r[0] < next || r[1] < 1 || r[0] >= groups || r[1] > groups-r[0] {

@@ -90,7 +90,8 @@ func (p *participant) waitForBusySource(ctx context.Context, err error) (again b
 func (s *SmallFetch) pauseSourceAndRequeue(p pipeline, f *SmallFile, err error) (pause time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now, src := time.Now(), s.bySource[p]
+	now := time.Now()
+	src := s.bySource[p]
 	if src.busySince.IsZero() {
 		src.busySince = now
 	}

@@ -204,7 +204,9 @@ func (p *participant) runRequests(ctx context.Context) error {
 		isLeftToGuide := f.Sources.isLeftToGuide(p.source)
 		f.mu.Lock()
 		span, ok := p.pickSpan(isLeftToGuide)
-		done, progress, sinkErr := f.download.Done(), f.progress.Next(), f.sinkErr
+		done := f.download.Done()
+		progress := f.progress.Next()
+		sinkErr := f.sinkErr
 		f.mu.Unlock()
 		switch {
 		case ok: // even if ctx has ended, requestSpan must return the range to the picker
@@ -231,7 +233,8 @@ func (p *participant) pickSpan(isLeftToGuide bool) (_ content.Span, ok bool) {
 
 // requestSpan requests one range of chunk groups and reports whether to continue with this source.
 func (p *participant) requestSpan(ctx context.Context, span content.Span) (again bool, fatal error) {
-	f, r := p.fetch, picker.Request{Source: p.number, Span: span}
+	f := p.fetch
+	r := picker.Request{Source: p.number, Span: span}
 	asking, cancel := context.WithCancel(ctx)
 	defer cancel()
 	f.mu.Lock()
@@ -246,7 +249,8 @@ func (p *participant) requestSpan(ctx context.Context, span content.Span) (again
 		}
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		p.refused, p.busySince = 0, time.Time{}
+		p.refused = 0
+		p.busySince = time.Time{}
 		p.updateMinGroupsInFlight()
 		p.startWorkers()
 		return nil

@@ -350,7 +350,8 @@ func (l *lane) exchangeFrames(ctx context.Context, q wire.DataRequest, onData fu
 	// Each value or chunk group may have its own frame, followed by an error frame.
 	p := &request{onData: onData, frames: max(1, q.Count) + 1, bytes: 32 * q.Count, sent: time.Now(), result: make(chan error, 1)}
 	if q.Kind == wire.FrameSpan {
-		p.span, p.bytes = true, q.Count*content.GroupSize
+		p.span = true
+		p.bytes = q.Count * content.GroupSize
 		q = l.allowCompression(q)
 	}
 	asked := []*request{p}
@@ -414,7 +415,8 @@ func (l *lane) cancelRequests(asked []*request, first uint32) {
 func (l *lane) writeFrames(frames []byte) {
 	l.writing.Lock()
 	if l.greeting != nil {
-		frames, l.greeting = append(l.greeting, frames...), nil
+		frames = append(l.greeting, frames...)
+		l.greeting = nil
 	}
 	err := l.stream.SetWriteDeadline(time.Now().Add(RequestWrite))
 	if err == nil {

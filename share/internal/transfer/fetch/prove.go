@@ -56,15 +56,18 @@ func (f *Fetch) openWithProof(ctx context.Context) (prover Source, _ *proof, _ e
 	var refused error // the sink did not accept the size that a source has reported; another source may report a different size
 	hedge := time.NewTimer(0)
 	defer hedge.Stop()
-	running, due := 0, true
+	running := 0
+	due := true
 	for {
 		s, more, change := f.nextUntriedSource(tried)
 		switch {
 		case !due || running == proversMax:
 			change = nil
 		case s != nil:
-			tried[s], last = true, s
-			running, due = running+1, false
+			tried[s] = true
+			last = s
+			running++
+			due = false
 			hedge.Reset(firstAnswerMax)
 			asking.Go(func() {
 				p, err := f.getProofRetryingBusy(within, s)
@@ -83,7 +86,8 @@ func (f *Fetch) openWithProof(ctx context.Context) (prover Source, _ *proof, _ e
 		}
 		select {
 		case r := <-results:
-			running, due = running-1, true
+			running--
+			due = true
 			if r.err == nil {
 				cancel()
 				asking.Wait() // do not set f.Size while the other goroutines read it
@@ -226,7 +230,8 @@ func (f *Fetch) proveSize(ctx context.Context, s Source, size int64) (*proof, er
 	}
 	for err = errRecalled; errors.Is(err, errRecalled); {
 		err = f.getSpan(ctx, s, size, content.Span{First: groups - 1, Count: 1}, func(from Source, index int64, data []byte) error {
-			last, sender = slices.Clone(data), from
+			last = slices.Clone(data)
+			sender = from
 			return f.Verify(o, from, index, data)
 		})
 	}

@@ -94,7 +94,8 @@ func (s *RecipeStream) Write(b []byte) (int, error) {
 func (s *RecipeStream) Read(b []byte) (int, error) {
 	start := time.Now()
 	n, err := s.in.Read(b)
-	s.Received, s.Waited = s.Received+int64(n), s.Waited+time.Since(start)
+	s.Received += int64(n)
+	s.Waited += time.Since(start)
 	return n, err
 }
 

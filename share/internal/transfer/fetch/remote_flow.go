@@ -51,12 +51,14 @@ const (
 func (f *flowMeter) addBytes(bytes int64, now time.Time) {
 	f.bytes += bytes
 	if f.since.IsZero() {
-		f.since, f.bytes = now, 0
+		f.since = now
+		f.bytes = 0
 	}
 
 	if took := now.Sub(f.since); took >= flowEvery {
 		f.rate = float64(f.bytes) / took.Seconds()
-		f.since, f.bytes = now, 0
+		f.since = now
+		f.bytes = 0
 	}
 }
 

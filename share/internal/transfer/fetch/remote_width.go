@@ -96,7 +96,8 @@ func (r *Remote) adjustLaneCount(ctx context.Context, id content.ID) {
 		now := r.countTraffic()
 		seconds := now.at.Sub(before.at).Seconds()
 		g := measurement{rate: float64(now.received-before.received) / seconds, saved: float64(now.saved-before.saved) / seconds}
-		g.roundTrip, g.congested = probed.roundTrip, probed.isLate
+		g.roundTrip = probed.roundTrip
+		g.congested = probed.isLate
 		before = now
 		g.lanes, g.idle = r.laneStatus()
 		g.lacksRequests = r.lacksRequests(g.rate + g.saved)
@@ -227,7 +228,8 @@ type probe struct {
 // or a busy machine. The result answered is false if the peer did not answer in time.
 func (r *Remote) probeCongestion(ctx context.Context, id content.ID) (p probe, answered bool) {
 	r.mu.Lock()
-	trip, main := r.lanes.minRoundTrip(), r.lanes.main
+	trip := r.lanes.minRoundTrip()
+	main := r.lanes.main
 	r.mu.Unlock()
 	ctx, cancel := patience.WithTimeout(ctx, probeTimeout)
 	defer cancel()

@@ -83,7 +83,8 @@ func (s *Seeding) Add(file SavedFile) {
 	if s == nil || file.Size == 0 || file.countMemory() > seededBytesMax {
 		return
 	}
-	ts, key := s.all, idPrefix(file.ID[:])
+	ts := s.all
+	key := idPrefix(file.ID[:])
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	if s.saved == nil || s.saved[key] != nil {
@@ -120,7 +121,8 @@ func (s *Seeding) MoveFile(id content.ID, from, dir, name string, rename func() 
 	f.moved = nil
 	if err == nil && f.place != nil {
 		before := f.countMemory()
-		f.Dir, f.Name = dir, name
+		f.Dir = dir
+		f.Name = name
 		s.all.chargeMemory(f.countMemory() - before)
 	}
 	return err

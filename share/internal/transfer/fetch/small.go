@@ -157,7 +157,8 @@ func (s *SmallFetch) runSources(ctx context.Context) error {
 		if len(able) > 0 || !more {
 			lost = s.queue.takeUnavailable(able)
 		}
-		finished, wake := s.queue.isFinished(), s.bySource[nil].wake
+		finished := s.queue.isFinished()
+		wake := s.bySource[nil].wake
 		s.mu.Unlock()
 		for _, f := range lost {
 			<-s.room
@@ -212,11 +213,14 @@ func (s *SmallFetch) keepRequestingFiles(ctx context.Context, p pipeline, src *s
 	}()
 	for window := smallWindowMin; ; {
 		var files []*SmallFile
-		lost, isLeftToGuide := p.isDisconnected(), s.sources.isLeftToGuide(p)
+		lost := p.isDisconnected()
+		isLeftToGuide := s.sources.isLeftToGuide(p)
 		window = min(window, p.maxPendingFiles())
 		s.mu.Lock()
 		src.refillAt = window - min(window, smallWindowMax)/2
-		owed, gone, rest := src.pending, src.useless, time.Until(src.pausedUntil)
+		owed := src.pending
+		gone := src.useless
+		rest := time.Until(src.pausedUntil)
 		mayBeAsked := !gone && rest <= 0 && !isLeftToGuide
 		if owed <= src.refillAt && mayBeAsked {
 			n := min(window-owed, smallWindowMax)
@@ -367,7 +371,8 @@ func (s *SmallFetch) saveVerifiedFile(ctx context.Context, worker int, a smallAr
 	}
 	s.mu.Lock()
 	src := s.bySource[a.source]
-	src.busySince, src.pausedUntil = time.Time{}, time.Time{}
+	src.busySince = time.Time{}
+	src.pausedUntil = time.Time{}
 	first := s.queue.markArrived(a.file)
 	if s.queue.isFinished() {
 		s.wakeAll()

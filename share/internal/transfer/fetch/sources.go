@@ -263,8 +263,10 @@ func (ss *SourceSet) Close() {
 	ss.group.Wait()
 
 	ss.mu.Lock()
-	live, dropped := ss.live, ss.dropped
-	ss.live, ss.dropped = nil, nil
+	live := ss.live
+	dropped := ss.dropped
+	ss.live = nil
+	ss.dropped = nil
 	ss.mu.Unlock()
 
 	for _, s := range live {

@@ -22,7 +22,8 @@ func (ss *SourceSet) searchOnceMore(ctx context.Context, id content.ID) (started
 	}
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	again, need := ss.rollCalled, SearchAgain+roundMin
+	again := ss.rollCalled
+	need := SearchAgain + roundMin
 	if errors.Is(ss.dialErr, node.ErrNoAnswer) || errors.Is(ss.dialErr, context.DeadlineExceeded) {
 		need += DialMax
 	}
@@ -58,8 +59,12 @@ func (ss *SourceSet) redialAbsentPeers(ctx context.Context) {
 			delete(ss.addrsOf, p)
 		}
 	}
-	ss.unidentified, ss.unreached, ss.failedDials, ss.dialErr = nil, nil, 0, nil
-	ss.farDials.tried, ss.lanDials.tried = 0, 0
+	ss.unidentified = nil
+	ss.unreached = nil
+	ss.failedDials = 0
+	ss.dialErr = nil
+	ss.farDials.tried = 0
+	ss.lanDials.tried = 0
 	ss.mu.Unlock()
 	for _, p := range peers {
 		ss.TryPeer(ctx, p)

@@ -111,9 +111,11 @@ func (ss *SourceSet) startDialingPeer(ctx context.Context, p peer.AddrInfo, neig
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	head := time.Until(ss.othersFrom)
-	d, where := &ss.farDials, report.FoundNamed
+	d := &ss.farDials
+	where := report.FoundNamed
 	if neighbor {
-		d, where = &ss.lanDials, report.FoundLAN
+		d = &ss.lanDials
+		where = report.FoundLAN
 	}
 	_, wasInterrupted := ss.interrupted.hasHungUp[p.ID]
 	isBack := neighbor && wasInterrupted
@@ -266,7 +268,8 @@ func (ss *SourceSet) dialSource(ctx context.Context, p peer.AddrInfo, wasUseful 
 	if wasUseful && errors.Is(err, node.ErrRelayDailyLimit) {
 		ss.limitNoted.Do(func() { ss.Meter.Note("%s; the download can resume within 24 hours", node.ErrRelayDailyLimit) })
 	}
-	isAdded, expected := false, int64(0)
+	isAdded := false
+	expected := int64(0)
 	defer func() {
 		if isAdded {
 			r.openBulkConnsIfLarge(ctx, expected) // ss.mu must be unlocked, because bulkConnsPerSource locks it
@@ -344,7 +347,8 @@ func (e *Engine) askSources(ctx context.Context, f *Fetch, holders []peer.AddrIn
 	if len(holders) == 0 {
 		sources.SearchDHT(ctx, f.ID)
 	}
-	f.Sources, f.Meter = sources, sources.Meter
+	f.Sources = sources
+	f.Meter = sources.Meter
 	err := f.Open(ctx)
 	cancel()
 	sources.Close()

@@ -194,7 +194,8 @@ func (c *hintCounter) admitAddrs(by peer.ID, p peer.ID, addrs []ma.Multiaddr) (a
 		return nil
 	}
 	if c.by == nil {
-		c.by, c.at = map[peer.ID]int{}, map[netip.Prefix]peer.ID{}
+		c.by = map[peer.ID]int{}
+		c.at = map[netip.Prefix]peer.ID{}
 	}
 	c.count++
 	c.by[by]++

@@ -145,8 +145,10 @@ func (g *guide) endAdvice(download context.Context) {
 	}
 	g.source.guide.Store(nil)
 	g.mu.Lock()
-	wants, holders := g.wants, g.holders
-	g.wants, g.holders = nil, nil
+	wants := g.wants
+	holders := g.holders
+	g.wants = nil
+	g.holders = nil
 	g.mu.Unlock()
 	for _, w := range wants {
 		g.giveBack(w)
@@ -261,7 +263,8 @@ func (g *guide) queueReport(m wire.SwarmMessage, bytes int64) {
 }
 
 func (g *guide) writeReports(ctx context.Context) error {
-	check, heartbeat := time.Tick(checkInterval), time.Tick(wire.SwarmIdle/3)
+	check := time.Tick(checkInterval)
+	heartbeat := time.Tick(wire.SwarmIdle / 3)
 	for {
 		g.reviewLinks()
 		if err := g.flushReports(RequestWrite); err != nil {
@@ -340,7 +343,8 @@ func (g *guide) flushReports(within time.Duration) error {
 	}
 	g.mu.Lock()
 	b := append(g.reports, haves...)
-	g.reports, g.reportBytes = nil, 0
+	g.reports = nil
+	g.reportBytes = 0
 	g.mu.Unlock()
 	if len(b) == 0 {
 		return nil

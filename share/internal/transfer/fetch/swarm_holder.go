@@ -83,7 +83,8 @@ func (ss *SourceSet) keepHolderConnected(ctx context.Context, h *holder) {
 		ss.setHolderConn(h, nil)
 		r.Close()
 		if r.hasAnswered() {
-			redial.Pause, redial.Next = holderRedials.Min, holderRedials.Min
+			redial.Pause = holderRedials.Min
+			redial.Next = holderRedials.Min
 		}
 	}
 }

@@ -149,7 +149,8 @@ func (g *guide) requestGroup(ctx context.Context, m wire.SwarmMessage, frames ma
 func (w *want) beginRequest() bool {
 	w.mu.Lock()
 	w.asks++
-	isAllowed, cancel := !w.isOver && w.asks <= asksMax, w.cancelRequest
+	isAllowed := !w.isOver && w.asks <= asksMax
+	cancel := w.cancelRequest
 	w.mu.Unlock()
 	if isAllowed && cancel != nil {
 		cancel()
@@ -180,7 +181,8 @@ type attempt struct {
 }
 
 func (a *attempt) useAnswer(ctx context.Context, answer wire.DataAnswer) error {
-	g, w := a.guide, a.want
+	g := a.guide
+	w := a.want
 	if answer.Kind != wire.FrameLast || answer.Index != w.index {
 		return a.remote.corruptError(w.id, "received unrequested chunk groups")
 	}
@@ -215,7 +217,8 @@ func (g *guide) expelHolder(r *Remote) {
 }
 
 func (a *attempt) recordFailure(err error) {
-	g, w := a.guide, a.want
+	g := a.guide
+	w := a.want
 	switch {
 	case err == nil:
 		return

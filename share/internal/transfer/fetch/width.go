@@ -98,7 +98,8 @@ func (w *widthTuner) chooseConnCount(g measurement) int {
 	if g.rate > growing*last && g.rate+g.saved <= growing*(last+w.lastSaved) {
 		last = g.rate // the connections are not starting up: the sender only compresses less
 	}
-	w.last, w.lastSaved = g.rate, g.saved
+	w.last = g.rate
+	w.lastSaved = g.saved
 	w.provedLeft--
 	window := g.rate * g.roundTrip.Seconds() / float64(max(g.lanes, 1))
 	isClaiming := w.claimsShare && g.roundTrip > longQueueTrip && !g.idle
@@ -117,7 +118,8 @@ func (w *widthTuner) chooseConnCount(g measurement) int {
 		w.lanes = g.lanes
 	case g.lacksRequests && !w.isNear && w.lanes >= w.useful: // otherwise the peer has refused more
 		w.lanes = min(2*w.lanes, w.most)
-		w.useful, w.provedLeft = w.lanes, provedLooks
+		w.useful = w.lanes
+		w.provedLeft = provedLooks
 	case w.rest > 0:
 		w.rest--
 	case g.congested:
@@ -157,13 +159,16 @@ func (w *widthTuner) claimShare(lanes int, window float64) int {
 		more = (lanes + 1) / 2
 	}
 	w.lanes = min(lanes+more, w.most)
-	w.trialFrom, w.congestedRow = 0, 0
+	w.trialFrom = 0
+	w.congestedRow = 0
 	return w.lanes
 }
 
 func (w *widthTuner) beginConnCountTrial(lanes int, rate float64) {
-	w.trialFrom, w.lanes, w.before = w.lanes, lanes, rate
-	w.looks, w.best = 0, 0
+	w.trialFrom, w.lanes = w.lanes, lanes
+	w.before = rate
+	w.looks = 0
+	w.best = 0
 }
 
 // evaluateConnCountTrial ends the trial of a different number of connections once its result is clear.
@@ -183,7 +188,9 @@ func (w *widthTuner) evaluateConnCountTrial(g measurement) {
 	added := float64(g.lanes-w.trialFrom) / float64(w.trialFrom)
 	switch {
 	case g.rate >= w.before*(1+gainMin*added):
-		w.useful, w.failedTrials, w.provedLeft = w.lanes, 0, provedLooks
+		w.useful = w.lanes
+		w.failedTrials = 0
+		w.provedLeft = provedLooks
 		w.endConnCountTrial(true)
 	case w.looks > trialLooks && w.failedTrials == 0 && g.rate < falling*max(w.best, w.before):
 		w.endConnCountTrial(true) // the rate fell for another reason, so this does not count against the new number of connections
@@ -202,5 +209,6 @@ func (w *widthTuner) endConnCountTrial(keepNewCount bool) {
 		w.rest = min(restLooks<<w.failedTrials, restLooksMax)
 		w.failedTrials = min(w.failedTrials+1, 10)
 	}
-	w.trialFrom, w.looks = 0, 0
+	w.trialFrom = 0
+	w.looks = 0
 }

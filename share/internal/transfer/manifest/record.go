@@ -50,7 +50,8 @@ func (Validator) Validate(key string, value []byte) error {
 // several have the same number, the one whose bytes sort last is the best, so that all servers keep the same
 // value.
 func (Validator) Select(key string, values [][]byte) (int, error) {
-	best, bestSeq := -1, int64(0)
+	best := -1
+	bestSeq := int64(0)
 	for i, v := range values {
 		e, err := node.DecodeEnvelope(v)
 		if err != nil {
@@ -61,7 +62,8 @@ func (Validator) Select(key string, values [][]byte) (int, error) {
 			continue
 		}
 		if best < 0 || w.Manifest.Seq > bestSeq || (w.Manifest.Seq == bestSeq && bytes.Compare(v, values[best]) > 0) {
-			best, bestSeq = i, w.Manifest.Seq
+			best = i
+			bestSeq = w.Manifest.Seq
 		}
 	}
 	if best < 0 {

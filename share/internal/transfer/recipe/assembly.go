@@ -153,13 +153,15 @@ func (s *search) searchAllGroups(ctx context.Context) error {
 		}
 		switch found := s.unused < before; {
 		case found && stride > 1: // return to the groups that were skipped
-			at, stride = max(0, groups[0]-stride), 1
+			at = max(0, groups[0]-stride)
+			stride = 1
 		case found:
 			at = next
 		case s.unused < savingMin:
 			return nil
 		default:
-			at, stride = next, min(2*stride, strideMax)
+			at = next
+			stride = min(2*stride, strideMax)
 		}
 		// Large batches save round trips, but may include groups that a shift would have found.
 		if assembled == count || s.Budget.speed() == lineSlow {
@@ -217,11 +219,13 @@ func (s *search) copyAround(ctx context.Context, group, shiftBefore, shiftAfter 
 func (s *search) copyRun(ctx context.Context, from, direction, shift int64) {
 	for step, more := int64(1), true; more && ctx.Err() == nil; from, step = from+direction*step, min(2*step, batchMax) {
 		first := min(from+direction, from+direction*step)
-		copied, failed := false, false
+		copied := false
+		failed := false
 		for g := max(0, first); g < min(first+step, s.end); g++ {
 			if !s.have.Has(g) {
 				ok := s.copyGroup(g, shift)
-				copied, failed = copied || ok, failed || !ok
+				copied = copied || ok
+				failed = failed || !ok
 			}
 		}
 		more = copied && !failed
@@ -322,7 +326,8 @@ func (s *search) afford(ctx context.Context, units int64) bool {
 
 // downloadOneGroup downloads the first missing group whole. The search has probably failed for it.
 func (s *search) downloadOneGroup(ctx context.Context) (saved bool) {
-	span, peer := content.Span{First: s.have.NextClear(0), Count: 1}, s.exchange.peer
+	span := content.Span{First: s.have.NextClear(0), Count: 1}
+	peer := s.exchange.peer
 	if span.First < s.end {
 		peer.Span(ctx, s.ID, s.Outboard.Size(), span, func(index int64, data []byte) error { // the ordinary download handles errors
 			saved = s.saveIfValid(Group{Index: index, Data: data, Received: int64(len(data)), From: peer})

@@ -90,7 +90,8 @@ func (b *Budget) measureLine(download func() bool, received func() int64) {
 	b.measuring.Lock()
 	defer b.measuring.Unlock()
 	for fast, slow := 0, time.Duration(0); b.speed() == lineUnknown; {
-		start, before := time.Now(), received()
+		start := time.Now()
+		before := received()
 		if !download() {
 			return
 		}

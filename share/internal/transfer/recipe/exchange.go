@@ -114,7 +114,9 @@ func (x *exchange) sendRequests(ctx context.Context, requests []wire.RecipeReque
 	}
 	var frames []byte
 	for i, q := range requests {
-		q.ID, q.Size, q.PassedOn = x.id, x.size, x.stream.PassedOn
+		q.ID = x.id
+		q.Size = x.size
+		q.PassedOn = x.stream.PassedOn
 		frames = q.Append(frames, uint32(i))
 	}
 	_, err := x.stream.Write(frames)

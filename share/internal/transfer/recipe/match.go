@@ -93,7 +93,8 @@ func (o *oldFile) matchPart(p *plan, i int, shift int64) {
 		if i < 0 || i == len(p.parts) || p.parts[i].found || !o.readPart(p.parts[i], shift, o.buf) {
 			return false
 		}
-		p.parts[i].shift, p.parts[i].found = shift, true
+		p.parts[i].shift = shift
+		p.parts[i].found = true
 		p.missing -= p.parts[i].length()
 		return true
 	}
@@ -192,7 +193,8 @@ const indexSlotsMax = 1 << 18
 func (x chunkIndex) add(c chunk, at int64) {
 	const lengthBits = 64 - hashBits
 	if slot := &x[uint64(c)%uint64(len(x))]; slot.chunk == 0 || c<<lengthBits < slot.chunk<<lengthBits {
-		slot.chunk, slot.at = c, at
+		slot.chunk = c
+		slot.at = at
 	}
 }
 

@@ -48,7 +48,8 @@ func findCut(data []byte) int {
 		return len(data)
 	}
 	data = data[:min(len(data), chunkMax)]
-	gear, hash := gearTable(), uint64(0)
+	gear := gearTable()
+	hash := uint64(0)
 	for _, b := range data[chunkMin-window : chunkMin-1] {
 		hash = hash<<1 + gear[b]
 	}
@@ -64,7 +65,8 @@ func findCut(data []byte) int {
 func cutIntoChunks(data []byte) (chunks []chunk) {
 	for len(data) > 0 {
 		n := findCut(data)
-		chunks, data = append(chunks, identifyChunk(data[:n])), data[n:]
+		chunks = append(chunks, identifyChunk(data[:n]))
+		data = data[n:]
 	}
 	return chunks
 }
@@ -84,7 +86,8 @@ func decode(b []byte, groupLen int) ([]chunk, error) {
 	if len(b)%entryLen != 0 || len(b) > lenMax {
 		return nil, fmt.Errorf("%w: recipe of %d bytes", wire.ErrMalformed, len(b))
 	}
-	chunks, total := make([]chunk, len(b)/entryLen), 0
+	chunks := make([]chunk, len(b)/entryLen)
+	total := 0
 	for i := range chunks {
 		chunks[i] = chunk(binary.BigEndian.Uint64(b[i*entryLen:]))
 		n := chunks[i].length()

@@ -58,7 +58,9 @@ func (s *search) searchWithAnyPeer(ctx context.Context, first fetch.Source) {
 		if len(peers) == 0 {
 			return
 		}
-		peer, hadGroups, hadIndex := peers[0].(*fetch.Remote), s.have.Count(), s.old.index != nil
+		peer := peers[0].(*fetch.Remote)
+		hadGroups := s.have.Count()
+		hadIndex := s.old.index != nil
 		err := s.searchWithPeer(ctx, peer, s.searchAllGroups)
 		advanced := s.have.Count() > hadGroups || (!hadIndex && s.old.index != nil)
 		if err == nil || s.saveErr != nil || ctx.Err() != nil {

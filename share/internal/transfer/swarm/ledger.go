@@ -48,7 +48,8 @@ func (l *ledger) findOrAdd(id groupID) *group {
 		l.groups = map[groupID]*group{}
 	}
 	g := &group{groupID: id}
-	l.groups[id], l.byAge = g, append(l.byAge, g)
+	l.groups[id] = g
+	l.byAge = append(l.byAge, g)
 	return g
 }
 

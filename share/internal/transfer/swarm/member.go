@@ -94,7 +94,8 @@ func (m *Member) addWant(key wire.GroupKey, bytes int32) {
 	g.wants++
 	d.wants++
 	w := &want{group: g, bytes: max(bytes, 1)}
-	m.wants[key], m.byAge = w, append(m.byAge, w)
+	m.wants[key] = w
+	m.byAge = append(m.byAge, w)
 }
 
 func (m *Member) recordHeld(key wire.GroupKey) {

@@ -112,7 +112,8 @@ func (d *Dispatcher) forgetDevice(s *swarm, dev *device) {
 // Leave ends the download. The argument mayStay is false if its peer has lost access to the share. That peer is then no
 // longer a holder.
 func (m *Member) Leave(now time.Duration, mayStay bool) {
-	d, s := m.dispatcher, m.swarm
+	d := m.dispatcher
+	s := m.swarm
 	for _, w := range m.wants {
 		m.endRequest(w)
 		m.removeWant(w)

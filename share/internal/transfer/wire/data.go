@@ -185,7 +185,8 @@ func DecodeDataRequest(kind FrameType, p []byte) (DataRequest, error) {
 		if q.Level > 1 {
 			return q, fmt.Errorf("%w: outboard level %d", ErrMalformed, q.Level)
 		}
-		p, countMax = p[1:], OutboardCountMax
+		p = p[1:]
+		countMax = OutboardCountMax
 	}
 	first := binary.BigEndian.Uint64(p)
 	q.Count = int64(binary.BigEndian.Uint32(p[8:]))
@@ -194,7 +195,9 @@ func DecodeDataRequest(kind FrameType, p []byte) (DataRequest, error) {
 	}
 	q.First = int64(first)
 	if kind == FrameSpan|FrameCompressed {
-		q.Kind, q.Compress, q.LineRate = FrameSpan, true, binary.BigEndian.Uint32(p[12:])
+		q.LineRate = binary.BigEndian.Uint32(p[12:])
+		q.Kind = FrameSpan
+		q.Compress = true
 	}
 	return q, nil
 }
@@ -215,7 +218,8 @@ type DataAnswer struct {
 func DecodeDataAnswer(kind FrameType, p []byte) (DataAnswer, error) {
 	a := DataAnswer{Kind: kind}
 	if kind == FrameData|FrameCompressed || kind == FrameLast|FrameCompressed {
-		a.Kind, a.Compressed = kind&^FrameCompressed, true
+		a.Kind = kind &^ FrameCompressed
+		a.Compressed = true
 	}
 	switch a.Kind {
 	case FrameSize:

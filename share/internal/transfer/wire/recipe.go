@@ -78,14 +78,18 @@ func DecodeRecipeRequest(kind FrameType, p []byte) (RecipeRequest, error) {
 	if size == 0 || size > content.SizeMax || group >= uint64(content.GroupCount(int64(size))) {
 		return q, fmt.Errorf("%w: chunk group %d of %d bytes", ErrMalformed, group, size)
 	}
-	q.Size, q.Group = int64(size), int64(group)
-	end, groupLen := int64(0), int64(content.GroupLen(q.Size, q.Group))
+	q.Size = int64(size)
+	q.Group = int64(group)
+	end := int64(0)
+	groupLen := int64(content.GroupLen(q.Size, q.Group))
 	for p = p[recipeRequestLen:]; len(p) > 0; p = p[rangeLen:] {
-		offset, length := int64(binary.BigEndian.Uint32(p)), int64(binary.BigEndian.Uint32(p[4:]))
+		offset := int64(binary.BigEndian.Uint32(p))
+		length := int64(binary.BigEndian.Uint32(p[4:]))
 		if offset < end || length == 0 || offset+length > groupLen {
 			return q, fmt.Errorf("%w: range of %d bytes from %d", ErrMalformed, length, offset)
 		}
-		q.Ranges, end = append(q.Ranges, Range{int(offset), int(length)}), offset+length
+		q.Ranges = append(q.Ranges, Range{int(offset), int(length)})
+		end = offset + length
 	}
 	return q, nil
 }

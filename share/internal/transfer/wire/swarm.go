@@ -116,7 +116,8 @@ func readSwarmMessage(r *bufio.Reader) (SwarmMessage, error) {
 		return SwarmMessage{}, err
 	}
 	m := SwarmMessage{Kind: SwarmKind(b[0]), Holder: Holder(b[1])}
-	m.Key, m.Count = GroupKey(binary.BigEndian.Uint64(b[2:])), binary.BigEndian.Uint32(b[10:])
+	m.Key = GroupKey(binary.BigEndian.Uint64(b[2:]))
+	m.Count = binary.BigEndian.Uint32(b[10:])
 	r.Discard(swarmMessageLen) // it can't fail after Peek
 	if m.Count > content.GroupSize || (m.Kind == SwarmMeet && m.Count > peerIDMax) {
 		return m, fmt.Errorf("%w: count %d in message %#x", ErrMalformed, m.Count, byte(m.Kind))

@@ -52,7 +52,8 @@ func newLine(now time.Time) line {
 func (l *line) measureQueue(oneWay time.Duration) time.Duration { return oneWay - slices.Min(l.bases) }
 
 func (l *line) rememberExtremes(s Sample) {
-	base, peak := &l.bases[len(l.bases)-1], &l.peaks[len(l.peaks)-1]
+	base := &l.bases[len(l.bases)-1]
+	peak := &l.peaks[len(l.peaks)-1]
 	*base = min(*base, s.OneWay)
 	l.second.add(s)
 	if s.Confirmed.Sub(l.second.began) < time.Second {
@@ -96,7 +97,8 @@ func (w *Window) beginPeriod(now time.Time) {
 	if w.queue >= min(w.manners.target, w.chooseTarget())/4 && slices.Max(w.peaks) > 0 {
 		w.beginDrain(now)
 	}
-	w.bases, w.seconds = keepLast(append(w.bases, unknown), basePeriods), nil
+	w.bases = keepLast(append(w.bases, unknown), basePeriods)
+	w.seconds = nil
 	w.periodBegan = now.Truncate(period)
 }
 
@@ -125,7 +127,8 @@ func (w *Window) forgetPeaksIfQueueWasOwn(s Sample) {
 	// On a very slow line, even the first piece needs a noticeable time to pass.
 	passage := time.Duration(float64(w.roundTrip) * min(2*float64(s.Bytes)/w.size, 1.0/piecesPerWindow))
 	if w.queue > w.manners.target*3/2 && w.measureQueue(s.OneWay) < w.manners.target/4+passage {
-		w.peaks, w.drain = []float64{0}, nil
+		w.peaks = []float64{0}
+		w.drain = nil
 		w.second = beginSpan(s.Confirmed)
 		w.size = min(w.size, w.size*float64(s.Confirmed.Sub(s.Sent)+w.manners.target)/float64(w.roundTrip))
 		w.queue = w.manners.target

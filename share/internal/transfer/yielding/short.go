@@ -52,7 +52,8 @@ func (q *shortQueue) countJitter(round span) {
 	}
 	q.jitterRounds++
 	if q.jitterRounds == jitterRoundsMax {
-		q.jitterRounds, q.pausedUntil = 0, round.began.Add(jitterPause)
+		q.jitterRounds = 0
+		q.pausedUntil = round.began.Add(jitterPause)
 	}
 }
 

@@ -63,7 +63,8 @@ func (s *Stream) Confirm(c wire.Confirmation) error {
 		sent := s.pieces[last].sent
 		s.path.record(Sample{Sent: sent, Confirmed: time.Now(), Bytes: c.Bytes - s.confirmed,
 			OneWay: c.Clock - sent.Sub(s.path.began), WasHeld: s.wasHeld})
-		s.pieces, s.wasHeld = s.pieces[last:], false
+		s.pieces = s.pieces[last:]
+		s.wasHeld = false
 	}
 	s.confirmed = c.Bytes
 	chans.TrySend(s.changed, struct{}{})

@@ -194,7 +194,8 @@ func (w *Window) endRound(rate float64) {
 
 func (w *Window) countFlatRound(rate float64, hasLongQueue bool) {
 	if rate > startGain*w.startRate {
-		w.startRate, w.flatRounds = rate, 0
+		w.startRate = rate
+		w.flatRounds = 0
 	} else if hasLongQueue {
 		w.flatRounds++
 	}

@@ -42,7 +42,8 @@ func FindExposedFile(dir string, sys disk.System, former, now []string) (exposed
 		patterns, _ := ParsePatterns(texts) // both lists were parsed before
 		return disk.NewRules(root, sys.On(root), patterns, func(report.Problem) {})
 	}
-	replaced, added := newRules(now), newRules(slices.Concat(former, now))
+	replaced := newRules(now)
+	added := newRules(slices.Concat(former, now))
 	fs.WalkDir(root.FS(), ".", func(local string, d fs.DirEntry, err error) error { // ignore errors: what can't be read is not sent
 		if err != nil || local == "." {
 			return nil

@@ -68,7 +68,8 @@ func (x *stagedFiles) addSharedIndex(idBytes int, open func(name string) (*os.Fi
 	replaced, _ := readBitmap(rest, len(shared.entries))
 	for i, e := range shared.entries {
 		if replaced[i] && len(x.entries) > 0 {
-			e.staged, x.entries = x.entries[0].staged, x.entries[1:]
+			e.staged = x.entries[0].staged
+			x.entries = x.entries[1:]
 		}
 		if !deleted[i] {
 			x.entries = append(x.entries, e)
@@ -87,11 +88,14 @@ func readBitmap(data []byte, n int) (bits []bool, rest []byte) {
 	end := 8 + 8*int(binary.BigEndian.Uint32(data[4:]))
 	var at, literals uint64
 	for words := range slices.Chunk(data[8:end], 8) {
-		word, count, isLiteral := binary.BigEndian.Uint64(words), uint64(64), literals > 0
+		word := binary.BigEndian.Uint64(words)
+		count := uint64(64)
+		isLiteral := literals > 0
 		if isLiteral {
 			literals--
 		} else {
-			count, literals = 64*(word>>1&0xffffffff), word>>33
+			count = 64 * (word >> 1 & 0xffffffff)
+			literals = word >> 33
 		}
 		for ; count > 0 && at < uint64(n); count, at = count-1, at+1 {
 			bits[at] = word&1 != 0
@@ -158,9 +162,12 @@ func (r *indexReader) readBytes(n int) []byte {
 
 func (r *indexReader) readEntry() entry {
 	fixed := r.readBytes(statBytes + r.idBytes + 2)
-	flags, more, length := binary.BigEndian.Uint16(fixed[len(fixed)-2:]), []byte{0, 0}, len(fixed)
+	flags := binary.BigEndian.Uint16(fixed[len(fixed)-2:])
+	more := []byte{0, 0}
+	length := len(fixed)
 	if flags&flagExtended != 0 {
-		more, length = r.readBytes(2), length+2
+		more = r.readBytes(2)
+		length += 2
 	}
 	kept := 0
 	if r.version == 4 { // the path begins with a part of the one before it

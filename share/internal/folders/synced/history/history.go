@@ -86,13 +86,16 @@ func (l *Log) loadIfNeeded() error {
 	if info, err := os.Stat(l.Path); err == nil && l.size > 0 && info.Size() == l.size {
 		return nil
 	}
-	l.steps, l.open = stepList{}, map[author]*openStep{}
+	l.steps = stepList{}
+	l.open = map[author]*openStep{}
 	var err error
 	l.head, l.size, err = l.readFile(l.steps.addChange)
 	if err == nil {
 		return nil
 	}
-	l.head, l.size, l.steps = head{}, 0, stepList{}
+	l.head = head{}
+	l.size = 0
+	l.steps = stepList{}
 	if errors.Is(err, state.ErrDamaged) || errors.Is(err, state.ErrTooNew) {
 		l.SetAside(err)
 	} else if !errors.Is(err, fs.ErrNotExist) {
@@ -140,12 +143,16 @@ func (l *Log) Expire(now time.Time, keep time.Duration) error {
 	if err := l.loadIfNeeded(); err != nil {
 		return err
 	}
-	dropped, size, h := map[int64]bool{}, l.size, l.head
+	dropped := map[int64]bool{}
+	size := l.size
+	h := l.head
 	for _, s := range l.steps.listOldestFirst() {
 		if age := now.Sub(s.Ended); age < keep && (size <= bytesMax || age.Abs() < keptAtLeast) {
 			break
 		}
-		dropped[s.Number], size, h.Since = true, size-s.bytes, s.Ended.Add(time.Second)
+		dropped[s.Number] = true
+		size -= s.bytes
+		h.Since = s.Ended.Add(time.Second)
 	}
 	if len(dropped) == 0 {
 		return nil

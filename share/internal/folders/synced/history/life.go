@@ -61,7 +61,8 @@ func (l *Log) addChangesOf(life *Life, p names.Path, end int) (from names.Path, 
 		life.addPath(c.Path)
 		life.addPath(c.To)
 		if c.From != "" && c.Path == p {
-			from, renamedAt = c.From, position
+			from = c.From
+			renamedAt = position
 		}
 		return nil
 	})

@@ -60,7 +60,9 @@ func (p Past) add(c Change) {
 func (l *Log) AtTime(at time.Time, scope names.Path) (Past, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	past, position, boundary := Past{}, 0, 0
+	past := Past{}
+	position := 0
+	boundary := 0
 	if _, _, err := l.readFile(func(c Change, _ []byte) {
 		position++
 		if c.At.Before(at) {
@@ -87,7 +89,8 @@ func (l *Log) AtTime(at time.Time, scope names.Path) (Past, error) {
 	for p, c := range last {
 		e := past[p]
 		if cutOff := c.Cause != "" && c.Was.ID == e.ID; e.ID != c.Now.ID && !cutOff {
-			e.File, e.From = c.Now, ""
+			e.File = c.Now
+			e.From = ""
 			past[p] = e
 		}
 	}

@@ -84,7 +84,8 @@ func describeChanges(s *state.Folder, replaced []state.Replaced, self string) it
 		if v.GivenUp {
 			a.Cause = CauseLost
 		} else if v.Cause == index.ByUndo || v.Cause == index.ByKeep {
-			a.Cause, a.By = v.Cause, cmp.Or(v.CausedBy, v.By)
+			a.Cause = v.Cause
+			a.By = cmp.Or(v.CausedBy, v.By)
 		}
 		a.Here = a.By == self && (v.Stamp.Run == s.Run || index.FindOriginal(p) != p) // any device may enter a conflict copy
 		return a
@@ -168,6 +169,9 @@ func (l *Log) addToStep(c Change, now time.Time) Change {
 			earlier.paths[c.Path] = contents{}
 		}
 	}
-	step.last, c.Step, c.At, c.Again = now, step.number, now.UTC(), again
+	step.last = now
+	c.Step = step.number
+	c.At = now.UTC()
+	c.Again = again
 	return c
 }

@@ -92,7 +92,9 @@ func (l *stepList) addChange(c Change, line []byte) {
 		l.byNumber[c.Step] = s
 	}
 	l.changes++
-	s.Ended, s.lastChange, s.bytes = c.At, l.changes, s.bytes+int64(len(line))
+	s.Ended = c.At
+	s.lastChange = l.changes
+	s.bytes += int64(len(line))
 	if endsRename := c.From != "" && c.Was.ID.IsZero(); !c.Again && !endsRename {
 		s.countChange(c.Describe())
 	}
@@ -101,7 +103,8 @@ func (l *stepList) addChange(c Change, line []byte) {
 func (s *step) countChange(c report.SyncChange) {
 	hasFiles := s.Within != ""
 	if !c.IsDir && !hasFiles {
-		s.First, s.Within = s.First[:0], index.Parent(c.Path)
+		s.First = s.First[:0]
+		s.Within = index.Parent(c.Path)
 	}
 	if len(s.First) < ChangesShown && !(c.IsDir && hasFiles) {
 		s.First = append(s.First, c)

@@ -25,7 +25,8 @@ func (x *Index) ChangeMode(p names.Path, mode fs.FileMode) {
 // ChangeTime gives the present version of the file at p another time.
 func (x *Index) ChangeTime(p names.Path, mtime int64) {
 	if v := x.Get(p); IsFile(v.ID) && !v.GivenUp && v.Time != mtime {
-		v.Time, v.Touched = mtime, true
+		v.Time = mtime
+		v.Touched = true
 		x.enterAttrs(p, v)
 	}
 }

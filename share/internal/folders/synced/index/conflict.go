@@ -41,7 +41,8 @@ func (x *Index) enterWinner(p names.Path, winner, loser Version) {
 	if winner.Staged != 0 || IsInGitDir(p) {
 		winner.Since = winner.Origin()
 	}
-	winner.Was, winner.GivenUp = loser.ID, false
+	winner.Was = loser.ID
+	winner.GivenUp = false
 	x.Enter(p, winner)
 }
 
@@ -82,7 +83,11 @@ func (x *Index) enterConflictCopy(p names.Path, v Version) {
 		name := makeCopyPath(original, v, attempt)
 		switch taken := x.Get(name); {
 		case taken == Version{}:
-			v.Was, v.GivenUp, v.Staged, v.Since, v.Cause = content.ID{}, false, 0, Stamp{}, ""
+			v.Was = content.ID{}
+			v.GivenUp = false
+			v.Staged = 0
+			v.Since = Stamp{}
+			v.Cause = ""
 			x.Enter(name, v)
 			return
 		case taken.Was == v.ID && name != p: // a user has deleted or edited this copy already

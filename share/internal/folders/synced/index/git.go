@@ -19,7 +19,8 @@ func (v Version) Origin() Stamp { return cmp.Or(v.Since, v.Stamp) }
 // settleRefresh decides between two versions if that loses nobody's work: one of them only repeats a change that the device of the
 // other one knew, or both stage the same. known has the stamps of the device of other. It reports whether it has decided.
 func (x *Index) settleRefresh(p names.Path, own, other Version, known Known) bool {
-	ownIsOld, otherIsOld := own.Since != Stamp{} && known.Has(own.Since), other.Since != Stamp{} && x.Known.Has(other.Since)
+	ownIsOld := own.Since != Stamp{} && known.Has(own.Since)
+	otherIsOld := other.Since != Stamp{} && x.Known.Has(other.Since)
 	switch {
 	case own.GivenUp || other.GivenUp, ownIsOld == otherIsOld && (own.Staged == 0 || own.Staged != other.Staged):
 		return false

@@ -133,7 +133,8 @@ func hashEntry(p names.Path, id content.ID) uint64 {
 
 // Enter makes v the version of p, with a new stamp. It replaces the present version on all devices.
 func (x *Index) Enter(p names.Path, v Version) {
-	v.Stamp, v.Lacks = x.takeNextStamp(), x.Get(p).FindGivenUp()
+	v.Stamp = x.takeNextStamp()
+	v.Lacks = x.Get(p).FindGivenUp()
 	if v.Lacks == v.ID {
 		v.Lacks = content.ID{}
 	}

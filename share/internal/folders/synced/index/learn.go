@@ -103,7 +103,8 @@ func (x *Index) mergeEqualContents(p names.Path, own, other Version) {
 	}
 	merged := mergeModes(own, other)
 	if other.Touched && !own.Touched && !own.GivenUp {
-		merged.Time, merged.Touched = other.Time, true
+		merged.Time = other.Time
+		merged.Touched = true
 	}
 	if !own.ID.IsZero() && (merged.Mode != own.Mode || merged.Time != own.Time) {
 		x.enterAttrs(p, merged)

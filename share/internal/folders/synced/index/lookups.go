@@ -77,7 +77,8 @@ func (x *Index) joinStampGroup(p names.Path, s Stamp) {
 		g = new(stampGroup)
 		x.byStamp[s.Run][s.Number/stampGroupLen] = g
 	}
-	g.paths, g.count = append(g.paths, p), g.count+1
+	g.paths = append(g.paths, p)
+	g.count++
 }
 
 func (x *Index) leaveStampGroup(s Stamp) {

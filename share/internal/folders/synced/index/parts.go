@@ -29,7 +29,8 @@ func (ps *Parts) Len() int { return ps.sum.Versions.Len() }
 func (ps *Parts) Add(known Known, part News) (News, error) {
 	earlier := *ps
 	*ps = Parts{}
-	got, versions := earlier.Got, earlier.sum.Versions
+	got := earlier.Got
+	versions := earlier.sum.Versions
 	switch {
 	case len(got) == 0 && !part.More:
 		return part, nil

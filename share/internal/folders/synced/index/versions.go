@@ -64,7 +64,8 @@ func (vs *Versions) Set(p names.Path, v Version) {
 	}
 	by := slices.Index(vs.devices, v.By)
 	if by < 0 && len(vs.devices) <= math.MaxUint8 {
-		by, vs.devices = len(vs.devices), append(vs.devices, v.By)
+		by = len(vs.devices)
+		vs.devices = append(vs.devices, v.By)
 	}
 	u := usualFields{stamp: v.Stamp, id: v.ID, was: v.Was, size: v.Size, time: v.Time, mode: v.Mode, by: uint8(max(by, 0))}
 	u.rare = vs.unpack(p, u) != v

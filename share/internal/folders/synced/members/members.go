@@ -94,7 +94,8 @@ var errTooManyChanges = errors.New("the changes of the devices are too many")
 func (m Set) AddChanges(envelopes ...node.Envelope) (more Set, err error) {
 	more = Set{FolderID: m.FolderID, Changes: slices.Clip(m.Changes), Signed: map[peer.ID]int{}}
 	maps.Copy(more.Signed, m.Signed)
-	byID, removed := map[string]Change{}, map[string]bool{}
+	byID := map[string]Change{}
+	removed := map[string]bool{}
 	note := func(c Change) {
 		byID[c.ID] = c
 		for _, id := range c.Remove {
@@ -130,7 +131,8 @@ func (m Set) AddChanges(envelopes ...node.Envelope) (more Set, err error) {
 			}
 		}
 	}
-	more.ByPeer, more.Unclear = map[peer.ID]Change{}, map[peer.ID]Change{}
+	more.ByPeer = map[peer.ID]Change{}
+	more.Unclear = map[peer.ID]Change{}
 	more.findMembers()
 	return more, err
 }
@@ -166,7 +168,8 @@ func (m Set) findMembers() {
 // listAdditionsInForce applies all changes. A removal always counts, so two devices that remove each other at the same time are both
 // removed. Otherwise a stolen device could stay a member by being faster.
 func (m Set) listAdditionsInForce() (inForce []Change) {
-	removals, counts := m.groupRemovals(), map[string]bool{}
+	removals := m.groupRemovals()
+	counts := map[string]bool{}
 	for _, c := range m.Changes {
 		counts[c.ID] = c.Add != "" && (c.ID == m.FolderID || (counts[c.As] && !slices.ContainsFunc(removals[c.As], c.isDroppedBy)))
 		if counts[c.ID] && removals[c.ID] == nil {
@@ -214,7 +217,8 @@ func (m Set) HasEverAdded(p peer.ID) bool {
 // They keep only the additions that lead to another member, however many devices p has ever invited. They also remove each former
 // device again whose removal keeps an addition that nobody has shown, because that addition would make a member later.
 func (m Set) NewRemoval(p peer.ID) (removal []Change) {
-	byID, needed := m.groupByID(), map[string]bool{}
+	byID := m.groupByID()
+	needed := map[string]bool{}
 	var remove []string
 	for _, c := range m.listAdditionsInForce() {
 		if c.Add == p {
@@ -253,7 +257,8 @@ type Ending struct {
 
 // FindEnding returns why the last addition of p does not count, or zero if it was removed itself.
 func (m Set) FindEnding(p peer.ID) Ending {
-	byID, removals := m.groupByID(), m.groupRemovals()
+	byID := m.groupByID()
+	removals := m.groupRemovals()
 	var last Change
 	for _, c := range m.Changes {
 		if c.Add == p {

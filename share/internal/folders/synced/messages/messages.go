@@ -196,7 +196,8 @@ func (c *Conn) WriteMessage(end Summary, m members.Set, news index.News) (err er
 			write(Line{Path: p, Version: new(v)})
 		}
 	}
-	end.Complete, end.More = news.Complete, news.More
+	end.Complete = news.Complete
+	end.More = news.More
 	write(Line{End: &end})
 	return cmp.Or(err, out.Flush())
 }
@@ -228,8 +229,11 @@ func (c *Conn) ReadMessage(versions int) (m Message, err error) {
 			return m, ErrMalformed
 		case l.End != nil:
 			m.Summary = *l.End
-			m.Got, m.IndexNews.More = got, m.More
-			m.IndexNews.Complete, m.IndexNews.Known, m.IndexNews.Forgot = m.Complete, maps.Clone(c.got.Known), maps.Clone(c.got.Forgot)
+			m.Got = got
+			m.IndexNews.More = m.More
+			m.IndexNews.Complete = m.Complete
+			m.IndexNews.Known = maps.Clone(c.got.Known)
+			m.IndexNews.Forgot = maps.Clone(c.got.Forgot)
 			return m, nil
 		case l.Member != nil && len(m.Members) < members.AllChangesMax && len(l.Member.Content) <= members.ChangeBytesMax:
 			m.Members, c.exchanged[members.IdentifyChange(*l.Member)] = append(m.Members, *l.Member), true

@@ -15,7 +15,8 @@ func appendPlainLine(b []byte, p names.Path, v index.Version) []byte {
 func decodePlainLine(text []byte) (l Line, ok bool) {
 	r := plainjson.NewReader(text)
 	r.Expect("{")
-	p, v := r.ReadText("path"), r.ReadVersion()
+	p := r.ReadText("path")
+	v := r.ReadVersion()
 	r.Expect("}")
 	if !r.IsDone() || v == (index.Version{}) {
 		return l, false

@@ -60,7 +60,9 @@ func isFieldName(name []byte) bool {
 // splitObject yields the names and the values of a valid JSON object, as they are written. The names have no quotes.
 func splitObject(object []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(name, value []byte) bool) {
-		depth, start, colon := 0, 0, 0
+		depth := 0
+		start := 0
+		colon := 0
 		for i := 0; i < len(object); i++ {
 			switch c := object[i]; {
 			case c == '"':

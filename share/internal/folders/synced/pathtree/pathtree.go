@@ -59,7 +59,8 @@ func (t *Tree) findNumber(p names.Path) (n number, known bool) {
 	case t.node(n).path == p:
 		return n, true
 	case n+1 < t.end && t.node(n+1).path == p:
-		n, known = n+1, true
+		n++
+		known = true
 	default:
 		n, known = t.numbers[p]
 	}
@@ -92,7 +93,9 @@ func (t *Tree) addPath(p names.Path) number {
 	if next != 0 {
 		t.node(next).previous = n
 	}
-	*t.node(n), t.node(parent).child, t.numbers[p] = node{path: p, parent: parent, next: next}, n, n
+	*t.node(n) = node{path: p, parent: parent, next: next}
+	t.node(parent).child = n
+	t.numbers[p] = n
 	t.recent.Store(uint32(n))
 	return n
 }
@@ -109,7 +112,8 @@ func (t *Tree) dropIfUnused(n number) {
 			t.node(at.next).previous = at.previous
 		}
 		delete(t.numbers, at.path)
-		*t.node(n), t.free = node{next: t.free}, n
+		*t.node(n) = node{next: t.free}
+		t.free = n
 	}
 }
 

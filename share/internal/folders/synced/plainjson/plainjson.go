@@ -131,7 +131,8 @@ func (r *Reader) ReadID(name string) (id content.ID) {
 	var canonical [2 * len(id)]byte // with lower-case digits
 	_, err := hex.Decode(id[:], digits)
 	hex.Encode(canonical[:], id[:])
-	r.at, r.failed = r.at+len(digits), r.failed || err != nil || !bytes.Equal(canonical[:], digits)
+	r.at += len(digits)
+	r.failed = r.failed || err != nil || !bytes.Equal(canonical[:], digits)
 	r.Expect(`"`)
 	return id
 }

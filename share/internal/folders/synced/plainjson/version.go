@@ -31,7 +31,8 @@ func (r *Reader) ReadVersion() (v index.Version) {
 		r.failed = true
 	}
 	v.ID, v.Was, v.Size, v.Mode = r.ReadID("id"), r.ReadID("was"), r.ReadInt("size"), r.ReadMode("mode")
-	v.Time, v.By = r.ReadInt("time"), string(r.ReadText("by"))
+	v.Time = r.ReadInt("time")
+	v.By = string(r.ReadText("by"))
 	r.Expect("}")
 	return v
 }

@@ -80,11 +80,13 @@ func (q *Queue) Add(f *File) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.byLocal == nil {
-		q.byLocal, q.dirs = map[string]*File{}, map[string]bool{}
+		q.byLocal = map[string]*File{}
+		q.dirs = map[string]bool{}
 	}
 	f.number = q.added
 	q.added++
-	q.byLocal[f.Local], q.waiting = f, append(q.waiting, f)
+	q.byLocal[f.Local] = f
+	q.waiting = append(q.waiting, f)
 	for dir := path.Dir(f.Local); !q.dirs[dir]; dir = path.Dir(dir) {
 		q.dirs[dir] = true
 	}
@@ -143,7 +145,8 @@ func (q *Queue) ListDone(limit int) (locals []string, more bool) {
 	seen := 0
 	for ; seen < len(q.done) && len(listed) < limit; seen++ {
 		if f := q.done[seen]; q.byLocal[f.Local] == f {
-			listed, locals = append(listed, f), append(locals, f.Local)
+			listed = append(listed, f)
+			locals = append(locals, f.Local)
 		}
 	}
 	more = seen < len(q.done)

@@ -67,7 +67,8 @@ func describeEntry(s *state.Folder, top names.Path) report.SyncEntry {
 			e.Chosen = "some"
 		}
 		if index.IsFile(v.ID) {
-			e.Files, e.Size = e.Files+1, e.Size+v.Size
+			e.Files++
+			e.Size += v.Size
 			if !s.Here.Get(p).ID.IsZero() {
 				e.Here++
 			}

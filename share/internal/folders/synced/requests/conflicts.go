@@ -89,7 +89,8 @@ func findConflicts(s *state.Folder, dir string, scope names.Path) []report.SyncC
 	}
 	list := []report.SyncConflict{}
 	for _, original := range slices.Sorted(maps.Keys(copies)) {
-		c, paths := report.SyncConflict{Dir: dir, Path: original, InGit: index.IsInGitDir(original)}, slices.Sorted(slices.Values(copies[original]))
+		c := report.SyncConflict{Dir: dir, Path: original, InGit: index.IsInGitDir(original)}
+		paths := slices.Sorted(slices.Values(copies[original]))
 		if index.IsFile(s.Get(original).ID) {
 			paths = slices.Insert(paths, 0, original)
 		}
@@ -108,7 +109,8 @@ func findConflicts(s *state.Folder, dir string, scope names.Path) []report.SyncC
 
 // Keep settles the conflicts at or below the path of h.
 func Keep(ctx context.Context, h synced.Handle, o KeepOptions) (report.SyncResult, error) {
-	r, around := newRequest(h, o.Progress), h
+	r := newRequest(h, o.Progress)
+	around := h
 	around.Local = string(index.Parent(names.Path(h.Local))) // the other versions are beside the file
 	if err := around.CatchUp(ctx); err != nil {
 		return r.result, err
@@ -135,11 +137,15 @@ func Keep(ctx context.Context, h synced.Handle, o KeepOptions) (report.SyncResul
 }
 
 func (r *request) checkChoice(conflicts []report.SyncConflict, named names.Path, o KeepOptions) error {
-	place, authors, fits := names.Escape(filepath.Join(r.Dir, r.Local)), map[string]bool{}, o.Choice == KeepNewer || o.Choice == KeepBoth
+	place := names.Escape(filepath.Join(r.Dir, r.Local))
+	authors := map[string]bool{}
+	fits := o.Choice == KeepNewer || o.Choice == KeepBoth
 	var ids []content.ID
 	for _, c := range conflicts {
 		for _, v := range c.Versions {
-			ids, authors[v.By], fits = append(ids, v.ID), true, fits || isChosen(v, o.Choice, named)
+			ids = append(ids, v.ID)
+			authors[v.By] = true
+			fits = fits || isChosen(v, o.Choice, named)
 		}
 	}
 	switch {

@@ -67,9 +67,11 @@ func (r *freeing) freeSelected(ctx context.Context) error {
 	files := r.files
 	r.files = synced.Files{}
 	r.checked.Total += sumSizes(files)
-	batch, size := synced.Files{}, int64(0)
+	batch := synced.Files{}
+	size := int64(0)
 	for i, p := range slices.Sorted(maps.Keys(files)) {
-		batch[p], size = files[p], size+files[p].Size
+		size += files[p].Size
+		batch[p] = files[p]
 		if i+1 < len(files) && len(batch) < messages.AskedMax && size < batchBytes {
 			continue
 		}
@@ -77,7 +79,8 @@ func (r *freeing) freeSelected(ctx context.Context) error {
 		if err := r.freeBatch(ctx, batch); err != nil {
 			return err
 		}
-		batch, size = synced.Files{}, 0
+		batch = synced.Files{}
+		size = 0
 	}
 	return nil
 }
@@ -114,7 +117,8 @@ func (r *freeing) begin(e synced.Editor) error {
 		}
 		only[p] = true
 	}
-	r.top, r.except = top, only
+	r.top = top
+	r.except = only
 	r.skipUnsent(e)
 	r.selectEntries(e)
 	if len(r.files) > 0 && len(listOnline(r.Describe())) == 0 {
@@ -165,11 +169,13 @@ func (r *freeing) skipUnsent(e synced.Editor) {
 
 // selectEntries adds to r.files, and sets r.dirs. Ignore files stay, because their rules must apply to what the user saves beside them.
 func (r *freeing) selectEntries(e synced.Editor) {
-	byAge, repositories := r.options.Older > 0, gitDirs{}
+	byAge := r.options.Older > 0
+	repositories := gitDirs{}
 
 	r.dirs = nil
 	for _, p := range e.State.ListUpwards(r.top) {
-		v, here := e.State.Get(p), e.State.Here.Get(p)
+		v := e.State.Get(p)
+		here := e.State.Here.Get(p)
 		switch {
 		case here.ID.IsZero() || r.seen[p]:
 			continue

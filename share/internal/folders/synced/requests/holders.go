@@ -37,7 +37,8 @@ type holder struct {
 
 // findHolders returns a holder for each of the files that has one, and why the others have none.
 func findHolders(ctx context.Context, h synced.Handle, files synced.Files) (holders map[names.Path]*holder, whyNone error) {
-	holders, whyNone = map[names.Path]*holder{}, errOnlyHere
+	holders = map[names.Path]*holder{}
+	whyNone = errOnlyHere
 	open := maps.Clone(files)
 	for _, d := range listOnline(h.Describe()) {
 		if len(open) == 0 {
@@ -146,12 +147,14 @@ type SoleFiles struct {
 // CountSoleFiles returns how many files the folder may lose with a device, because the others have freed them or never fetched them.
 // That includes the files which it withholds by now. Devices that are offline do not count as having them.
 func CountSoleFiles(ctx context.Context, h synced.Handle, leaving peer.ID) (count SoleFiles, err error) {
-	folder, isSelf := h.Describe(), leaving == h.Syncer.Node.ID()
+	folder := h.Describe()
+	isSelf := leaving == h.Syncer.Node.ID()
 	staying := slices.DeleteFunc(folder.Devices, func(d report.SyncedDevice) bool { return d.Peer == leaving })
 	if isSelf && len(staying) == 0 { // nobody will miss a file
 		return count, nil
 	}
-	files, isWithheld := map[content.ID]int64{}, map[content.ID]bool{}
+	files := map[content.ID]int64{}
+	isWithheld := map[content.ID]bool{}
 	own, withheld := h.ListWithheld()
 	if isSelf {
 		withheld = own

@@ -106,12 +106,15 @@ const (
 // awaitChanges waits until the changes are on the disk, or nothing can be done about them now. It leaves those that were made in
 // r.changes. If detached is true, it does not wait.
 func (r *request) awaitChanges(ctx context.Context, detached bool) error {
-	pending, moved, size := maps.Clone(r.changes), time.Now(), int64(0)
+	pending := maps.Clone(r.changes)
+	moved := time.Now()
+	size := int64(0)
 	for _, c := range pending {
 		size += c.Now.Size
 	}
 	for {
-		start, before, folder := time.Now(), len(pending), r.Describe()
+		start := time.Now()
+		before, folder := len(pending), r.Describe()
 		doneElsewhere := slices.ContainsFunc(folder.Devices, func(d report.SyncedDevice) bool { return d.Current && keepsAll(d) })
 		if err := r.Read(func(s *state.Folder) { r.dropDecided(s, pending, doneElsewhere) }); err != nil {
 			return err
@@ -177,15 +180,18 @@ func (r *request) summarize() report.SyncResult {
 	result := r.result
 	var dirs []report.SyncChange
 	for _, p := range slices.Sorted(maps.Keys(r.changes)) {
-		c, list := r.changes[p], &result.First
+		c := r.changes[p]
+		list := &result.First
 		_, moves := r.changes[c.To]
 		switch {
 		case index.IsFile(c.Now.ID):
-			result.Files, result.Size = result.Files+1, result.Size+c.Now.Size
+			result.Files++
+			result.Size += c.Now.Size
 		case !index.IsFile(c.Was.ID):
 			list = &dirs
 		case !moves:
-			result.Removed, c.To = result.Removed+1, ""
+			result.Removed++
+			c.To = ""
 		}
 		if _, wasMoved := r.changes[c.From]; len(*list) < history.ChangesShown && !wasMoved {
 			*list = append(*list, c.Describe())
@@ -194,7 +200,8 @@ func (r *request) summarize() report.SyncResult {
 	if len(result.First) == 0 {
 		result.First = dirs
 	}
-	result.Problems, result.ProblemCount = append([]report.Problem{}, r.problems.First...), r.problems.Count
+	result.Problems = append([]report.Problem{}, r.problems.First...)
+	result.ProblemCount = r.problems.Count
 	return result
 }
 
@@ -204,10 +211,14 @@ func newVersion(e synced.Editor, c history.Change, cause string) index.Version {
 	v := e.NewDeletion(current.ID)
 	v.Cause = cause
 	if c.Now.ID.IsZero() {
-		v.Mode, v.Next = current.Mode, c.To
+		v.Mode = current.Mode
+		v.Next = c.To
 		return v
 	}
-	v.ID, v.Size, v.Mode, v.Time = c.Now.ID, c.Now.Size, c.Now.Mode, c.Now.Time
+	v.ID = c.Now.ID
+	v.Size = c.Now.Size
+	v.Mode = c.Now.Mode
+	v.Time = c.Now.Time
 	v.By, v.CausedBy = cmp.Or(c.Now.By, v.By), v.By
 	for _, other := range []index.Version{current, e.State.Get(c.From)} {
 		if other.Mode != 0 && (cmp.Or(other.ID, other.Was) == index.Dir) == (v.ID == index.Dir) {

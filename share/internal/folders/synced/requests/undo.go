@@ -129,8 +129,10 @@ func (r *request) planUndo(e synced.Editor, past history.Past, scope names.Path,
 	}
 	for p, c := range r.changes {
 		if back := r.changes[past[p].From]; c.Now.ID.IsZero() && index.IsFile(c.Was.ID) && index.IsFile(back.Now.ID) {
-			c.To, back.From = back.Path, p
-			r.changes[p], r.changes[back.Path] = c, back
+			c.To = back.Path
+			back.From = p
+			r.changes[p] = c
+			r.changes[back.Path] = back
 		}
 	}
 	r.skipBlocked(e.State, scope)

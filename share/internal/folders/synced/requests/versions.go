@@ -85,7 +85,8 @@ func findVersions(ctx context.Context, h synced.Handle, p names.Path) (versions 
 func confirmVersions(ctx context.Context, h synced.Handle, life history.Life) (confirmed map[content.ID]bool, allAnswered bool) {
 	folder := h.Describe()
 	online := listOnline(folder)
-	confirmed, allAnswered = map[content.ID]bool{}, len(online) == len(folder.Devices)
+	confirmed = map[content.ID]bool{}
+	allAnswered = len(online) == len(folder.Devices)
 	for _, d := range append(online, report.SyncedDevice{Peer: h.Syncer.Node.ID()}) {
 		ctx, cancel := patience.WithTimeout(ctx, listMax)
 		for i, p := range life.Paths {

@@ -11,7 +11,8 @@ import (
 // CompareWithCatalog returns the paths that the catalog has for the folder at dir, although they have no record. It also returns the
 // local paths of the files that the catalog lacks, because a scan had to skip them. It keeps no list of all files.
 func (s *Folder) CompareWithCatalog(c *catalog.Catalog, key catalog.Key, dir string) (stale []string, unshared map[string]bool) {
-	prefix, shared := strings.TrimSuffix(filepath.Join(dir, "x"), "x"), int64(0)
+	prefix := strings.TrimSuffix(filepath.Join(dir, "x"), "x")
+	shared := int64(0)
 	for file, err := range c.FilesOfShare(key) {
 		if err != nil {
 			continue

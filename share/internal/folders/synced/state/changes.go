@@ -73,6 +73,7 @@ func (s *Folder) SettleChanges() []Replaced {
 	if len(all) > 0 && s.choices.Len() > 0 {
 		s.inheritChoices(all)
 	}
-	s.WantsChanges, s.carried = false, nil
+	s.WantsChanges = false
+	s.carried = nil
 	return slices.DeleteFunc(all, func(r Replaced) bool { return r.Was.ID == s.Get(r.Path).ID })
 }

@@ -77,7 +77,8 @@ func (s *Folder) countAway(p names.Path, v index.Version, sign int64) {
 	if !index.IsFile(v.ID) {
 		return
 	}
-	s.AwayFiles, s.AwaySize = s.AwayFiles+sign, s.AwaySize+sign*v.Size
+	s.AwayFiles += sign
+	s.AwaySize += sign * v.Size
 	delete(s.UndoneAway, p)
 	if sign > 0 && v.Cause == index.ByUndo {
 		s.UndoneAway[p] = true
@@ -191,12 +192,14 @@ func (s *Folder) FindDisplacedFiles() map[content.ID]names.Path {
 // inheritChoices sets the choices for changed entries. A new entry follows its directory, a conflict copy its original, and a moved
 // entry keeps its choice.
 func (s *Folder) inheritChoices(changes []Replaced) {
-	moved, onDisk := s.findMovedChoices(changes), s.findContentsToSupply(changes)
+	moved := s.findMovedChoices(changes)
+	onDisk := s.findContentsToSupply(changes)
 	for _, p := range slices.Sorted(maps.Keys(s.carried)) {
 		s.Choose(p, s.carried[p])
 	}
 	for _, r := range changes {
-		p, dir := r.Path, index.Parent(r.Path)
+		p := r.Path
+		dir := index.Parent(r.Path)
 		choice, wasMoved := moved[p]
 		_, wasCarried := s.carried[p]
 		wasMoved = wasMoved && !wasCarried
@@ -254,16 +257,20 @@ func (s *Folder) findContentsToSupply(changes []Replaced) map[content.ID]bool {
 // findMovedChoices returns, by their new paths, the choices of the files that have moved, and of the directories that have moved
 // with them.
 func (s *Folder) findMovedChoices(changes []Replaced) map[names.Path]Choice {
-	byContent, isNew, moved := s.FindDisplacedFiles(), map[names.Path]bool{}, map[names.Path]Choice{}
+	byContent := s.FindDisplacedFiles()
+	isNew := map[names.Path]bool{}
+	moved := map[names.Path]Choice{}
 	renamed := map[names.Path]names.Path{} // the old paths by the new ones
 	for _, r := range changes {
-		isNew[r.Path], renamed[s.Get(r.Path).Next] = r.Was.ID.IsZero(), r.Path
+		renamed[s.Get(r.Path).Next] = r.Path
+		isNew[r.Path] = r.Was.ID.IsZero()
 		if other := byContent[r.Was.ID]; r.Was.Size > 0 && (other == "" || s.IsAway(other)) {
 			byContent[r.Was.ID] = r.Path
 		}
 	}
 	for _, r := range changes {
-		v, from := s.Get(r.Path), renamed[r.Path]
+		v := s.Get(r.Path)
+		from := renamed[r.Path]
 		if equal := byContent[v.ID]; v.Size > 0 && equal != "" && (from == "" || !s.IsAway(equal)) {
 			from = equal
 		}
@@ -282,7 +289,8 @@ func (s *Folder) findMovedChoices(changes []Replaced) map[names.Path]Choice {
 // followMove returns the choices that a moved file and its new directories take along. A file that was Away only because of its old
 // surroundings takes none, so that it arrives if it is moved into a wanted directory.
 func (s *Folder) followMove(from, to names.Path, isNew map[names.Path]bool) map[names.Path]Choice {
-	choices, wasAway := map[names.Path]Choice{}, s.IsAway(from)
+	choices := map[names.Path]Choice{}
+	wasAway := s.IsAway(from)
 	for moved := true; moved; moved = from != "." && isNew[to] && s.Get(from).ID.IsZero() {
 		choices[to] = s.ChoiceOf(from)
 		from, to = index.Parent(from), index.Parent(to)

@@ -40,7 +40,8 @@ func (s *Folder) EnterEdit(p names.Path, was, now LocalFile, v index.Version) {
 		v.Time = cmp.Or(now.Git.Time, v.Time)
 	}
 	v.Redated = v.Redated || (now.Git.Time != 0 && now.Identity.Mtime != was.Identity.Mtime)
-	v.Staged, v.Since = now.Git.Staged, now.Git.Since
+	v.Staged = now.Git.Staged
+	v.Since = now.Git.Since
 	switch current := s.Get(p); {
 	case was.Git.Staged == 0 || current.ID == was.ID:
 	case v.Staged == was.Git.Staged && !slices.ContainsFunc(s.Copies(), func(c names.Path) bool { return s.Get(c).ID == was.ID }):

@@ -28,7 +28,8 @@ func (s specialPaths) noteIfSpecial(p names.Path) {
 
 // WasEmptied reports whether other devices have deleted most entries that a directory has on this disk, besides its ignore files.
 func (s *Folder) WasEmptied(dir names.Path) bool {
-	deleted, left := 0, 0
+	deleted := 0
+	left := 0
 	for p, was := range s.Here.In(dir) {
 		switch {
 		case was.ID.IsZero() || excludes.IsIgnoreFile(p):
@@ -66,7 +67,9 @@ func (s *Folder) GuardIgnoreFiles(restored bool, newVersion func(names.Path) ind
 	return func() {
 		var doomed []names.Path
 		for p, was := range before {
-			here, v, dir := s.Here.Get(p), s.Get(p), s.Get(index.Parent(p))
+			here := s.Here.Get(p)
+			v := s.Get(p)
+			dir := s.Get(index.Parent(p))
 			if !index.IsFile(here.ID) || v.ID == here.ID || (dir.ID != index.Dir && index.Parent(p) != ".") {
 				continue
 			}

@@ -48,14 +48,16 @@ func (s *Folder) MarkSaved() {
 // splitIntents yields groups that fit into a line, even if JSON needs six bytes for each byte of their paths.
 func (s *Folder) splitIntents(yield func([]Intent) bool) {
 	const bytesMax, fieldBytes = wire.MetaLineMax / 8, 4
-	start, size := 0, 0
+	start := 0
+	size := 0
 	for i, intent := range s.intents {
 		more := len(intent.Path) + len(intent.From) + len(intent.Dir) + fieldBytes
 		if size+more > bytesMax && i > start {
 			if !yield(s.intents[start:i]) {
 				return
 			}
-			start, size = i, 0
+			start = i
+			size = 0
 		}
 		size += more
 	}

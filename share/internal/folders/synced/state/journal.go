@@ -155,7 +155,9 @@ func verifyCommits(log jsonlog.File) (committed int64, changes uint64) {
 		if json.Unmarshal(text, &l) != nil || (l.CRC != nil && *l.CRC != *newCommitLine(l.Commit, sum).CRC) {
 			return ErrDamaged
 		}
-		committed, changes, sum = offset, lines.Sum64(), 0
+		changes = lines.Sum64()
+		committed = offset
+		sum = 0
 		return nil
 	})
 	if err != nil {
@@ -174,7 +176,8 @@ func (j *Journal) LoadState(root *os.Root, folder string) *Folder {
 	s := New()
 	// Decoding the lines takes about as long as applying them, so each gets a goroutine. Two batches take turns.
 	const batchLen = 1024
-	batches, usable := make(chan []JournalLine), false
+	batches := make(chan []JournalLine)
+	usable := false
 	go func() {
 		defer close(batches)
 		var batch, applied []JournalLine
@@ -223,7 +226,10 @@ func (j *Journal) resumeIfEqual(root *os.Root, folder string, s *Folder, other *
 		return
 	}
 	if j.changes == other.changes && committed == mark.Size { // the usual case, which needs no decoding
-		j.Mark, j.Current, j.Lines, j.stamps = mark, true, other.Lines, s.copyStamps()
+		j.Mark = mark
+		j.Current = true
+		j.Lines = other.Lines
+		j.stamps = s.copyStamps()
 		return
 	}
 	differs := pathtree.NewMap[bool](s.Tree())
@@ -243,12 +249,15 @@ func (j *Journal) resumeIfEqual(root *os.Root, folder string, s *Folder, other *
 
 // readCommitted calls apply with each line up to the last commit, and reports whether the journal can be used.
 func (j *Journal) readCommitted(root *os.Root, folder string, apply func(JournalLine)) (usable bool) {
-	j.Mark, j.Current, j.Lines = j.ReadMark(root, folder), false, 0
+	j.Mark = j.ReadMark(root, folder)
+	j.Current = false
+	j.Lines = 0
 	committed := j.CheckFile(root, folder)
 	if committed == 0 {
 		return false
 	}
-	stamps, offset := index.News{Known: index.Known{}, Forgot: index.Known{}}, int64(0)
+	stamps := index.News{Known: index.Known{}, Forgot: index.Known{}}
+	offset := int64(0)
 	_, err := j.locate(root).Read(wire.MetaLineMax, func(text []byte) error {
 		j.Lines++
 		offset += int64(len(text))
@@ -270,7 +279,8 @@ func (j *Journal) readCommitted(root *os.Root, folder string, apply func(Journal
 		j.Fault = ErrDamaged
 		return false
 	}
-	j.Current, j.stamps = j.Mark.Size == committed, stamps
+	j.Current = j.Mark.Size == committed
+	j.stamps = stamps
 	return true
 }
 
@@ -330,7 +340,8 @@ func (s *Folder) applyLine(l JournalLine) {
 	}
 	s.uncommitted = append(s.uncommitted, slices.DeleteFunc(l.Intents, Intent.isInvalid)...)
 	if l.Commit != 0 {
-		s.Commit, s.intents, s.uncommitted = l.Commit, s.uncommitted, nil
+		s.Commit = l.Commit
+		s.intents, s.uncommitted = s.uncommitted, nil
 	}
 }
 
@@ -401,7 +412,8 @@ func (j *Journal) rewriteFile(root *os.Root, folder string, s *Folder) error {
 
 // writeCommit writes the head if there is one, the records of these paths, the new stamps and a commit.
 func (j *Journal) writeCommit(out io.Writer, s *Folder, paths iter.Seq[names.Path], head ...JournalLine) (err error) {
-	sum, lines := crc32.NewIEEE(), 0
+	sum := crc32.NewIEEE()
+	lines := 0
 	summed := io.MultiWriter(out, sum)
 	write := func(l JournalLine) {
 		lines++
@@ -412,7 +424,9 @@ func (j *Journal) writeCommit(out io.Writer, s *Folder, paths iter.Seq[names.Pat
 	}
 	plain := make([]byte, 0, 1<<10)
 	for p := range paths {
-		v, here, choice := s.Get(p), s.Here.Get(p), s.ChoiceOf(p)
+		v := s.Get(p)
+		here := s.Here.Get(p)
+		choice := s.ChoiceOf(p)
 		if text, ok := appendPlainLine(plain, p, v, here); ok && choice == Wanted && err == nil {
 			lines++
 			_, err = summed.Write(text)
@@ -433,7 +447,8 @@ func (j *Journal) writeCommit(out io.Writer, s *Folder, paths iter.Seq[names.Pat
 		write(JournalLine{Forgot: stamps})
 	}
 	write(newCommitLine(max(s.Commit, 1), sum.Sum32()))
-	j.Lines, j.stamps = j.Lines+lines, s.copyStamps()
+	j.Lines += lines
+	j.stamps = s.copyStamps()
 	return err
 }
 

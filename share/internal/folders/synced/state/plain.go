@@ -38,7 +38,8 @@ func appendPlainLine(b []byte, p names.Path, v index.Version, f LocalFile) (line
 
 // decodePlainLine decodes a line that appendPlainLine may have written. ok is false for other lines.
 func decodePlainLine(text []byte) (l JournalLine, ok bool) {
-	r, f := plainjson.NewReader(text), &l.Here
+	r := plainjson.NewReader(text)
+	f := &l.Here
 	r.Expect("{")
 	l.Path, l.Version = names.Path(r.ReadText("path")), r.ReadVersion()
 	if r.SkipName("here") {
@@ -49,8 +50,11 @@ func decodePlainLine(text []byte) (l JournalLine, ok bool) {
 			f.Identity = disk.Identity{Dev: r.ReadUint("Dev"), Ino: r.ReadUint("Ino"), Size: r.ReadInt("Size"), Mtime: r.ReadInt("Mtime"), Ctime: r.ReadInt("Ctime")}
 			r.Expect("}")
 		}
-		f.Executable, f.SeemExecutable = r.ReadBool("x"), r.ReadBool("disk_x")
-		f.Mode, f.DiskMode, f.Own = r.ReadMode("mode"), r.ReadMode("disk_mode"), r.ReadBool("own")
+		f.Executable = r.ReadBool("x")
+		f.SeemExecutable = r.ReadBool("disk_x")
+		f.Mode = r.ReadMode("mode")
+		f.DiskMode = r.ReadMode("disk_mode")
+		f.Own = r.ReadBool("own")
 		f.Arrived = losses.Arrival(r.ReadInt("arrived"))
 		r.Expect("}")
 	}

@@ -74,7 +74,9 @@ type Folder struct {
 // New returns the state of a folder without files, with a new run.
 func New() *Folder {
 	s := &Folder{Index: index.New(NewRandomRunID()), specialPaths: newSpecialPaths(), Renamed: map[names.Path]names.Path{}, byLocalName: map[names.Path][]names.Path{}}
-	s.Here, s.Unsaved, s.differing = newLocalFiles(s.Tree()), pathtree.NewMap[bool](s.Tree()), pathtree.NewMap[bool](s.Tree())
+	s.Here = newLocalFiles(s.Tree())
+	s.Unsaved = pathtree.NewMap[bool](s.Tree())
+	s.differing = pathtree.NewMap[bool](s.Tree())
 	s.selection = selection{choices: pathtree.NewMap[Choice](s.Tree()), UndoneAway: map[names.Path]bool{}}
 	s.hidden.paths = map[names.Path]bool{}
 	s.Changed = s.noteVersion
@@ -120,10 +122,12 @@ func (s *Folder) HasCurrent(p names.Path, id content.ID) bool {
 
 func (s *Folder) countFile(p names.Path, f LocalFile, sign int64) {
 	if index.IsFile(f.ID) {
-		s.Files, s.Size = s.Files+sign, s.Size+sign*f.Identity.Size
+		s.Files += sign
+		s.Size += sign * f.Identity.Size
 	}
 	if s.IsHidden(p) {
-		s.hidden.files, s.hidden.size = s.hidden.files+sign, s.hidden.size+sign*f.Identity.Size
+		s.hidden.files += sign
+		s.hidden.size += sign * f.Identity.Size
 	}
 	if CountsAsLossIfGone(p, f) {
 		s.Counted += sign
@@ -189,8 +193,10 @@ var NewRandomRunID = rand.Uint64
 
 // WithModes returns the record of an entry that has the mode onDisk, which it has just got from v.
 func WithModes(now LocalFile, v index.Version, onDisk fs.FileMode) LocalFile {
-	now.Executable, now.Mode = v.IsExecutable(), modes.OfVersion(v)
-	now.SeemExecutable, now.DiskMode = v.ID != index.Dir && onDisk&0o100 != 0, modes.WithOwnRights(onDisk, v.ID == index.Dir)
+	now.Executable = v.IsExecutable()
+	now.Mode = modes.OfVersion(v)
+	now.SeemExecutable = v.ID != index.Dir && onDisk&0o100 != 0
+	now.DiskMode = modes.WithOwnRights(onDisk, v.ID == index.Dir)
 	return now
 }
 

@@ -77,7 +77,8 @@ func (r *reader) readFile(file string) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", names.Escape(file), err)
 	}
-	escape, mayChooseEscape := findUsualEscape(), true
+	escape := findUsualEscape()
+	mayChooseEscape := true
 	for number, line := range disk.SplitIgnoreText(text) {
 		line = strings.TrimSpace(line)
 		included, includes := strings.CutPrefix(line, "#include")
@@ -91,7 +92,8 @@ func (r *reader) readFile(file string) error {
 		case includes:
 			err = r.includeFile(filepath.Join(filepath.Dir(file), strings.TrimSpace(included)))
 		default:
-			line, mayChooseEscape = escapeByBackslash(line, escape), false
+			line = escapeByBackslash(line, escape)
+			mayChooseEscape = false
 			if err = disk.CheckRuleText(line); err == nil {
 				_, err = parsePattern(line, false)
 			}
@@ -200,12 +202,14 @@ func (p pattern) mayMatchBelow(dir string) bool {
 	if !strings.Contains(p.glob, "/") && !strings.Contains(p.glob, "**") {
 		return false
 	}
-	start, below := names.Caseless(p.glob[:strings.IndexAny(p.glob+"*", special)]), names.Caseless(dir+"/")
+	start := names.Caseless(p.glob[:strings.IndexAny(p.glob+"*", special)])
+	below := names.Caseless(dir + "/")
 	return strings.HasPrefix(start, below) || strings.HasPrefix(below, start)
 }
 
 func cutPrefixes(line string) (glob string, has map[string]bool) {
-	glob, has = line, map[string]bool{}
+	glob = line
+	has = map[string]bool{}
 	for before := ""; glob != before; {
 		before = glob
 		for _, prefix := range []string{"!", "(?i)", "(?d)"} {
@@ -228,13 +232,16 @@ func parsePattern(line string, foldCase bool) (p pattern, err error) {
 	}
 	glob, p.rooted = strings.CutPrefix(glob, "/")
 	if !p.rooted {
-		glob, head = strings.TrimPrefix(glob, "**/"), head+"(?:.*/)?"
+		glob = strings.TrimPrefix(glob, "**/")
+		head += "(?:.*/)?"
 	}
 	body, err := translateGlob(glob)
 	if err == nil {
 		p.matches, err = regexp.Compile(head + body + "(?:/.*)?$")
 	}
-	p.keep, p.deletable, p.glob = has["!"], has["(?d)"], glob
+	p.keep = has["!"]
+	p.deletable = has["(?d)"]
+	p.glob = glob
 	if err != nil || glob == "" || strings.HasPrefix(line, "#escape") {
 		return p, fmt.Errorf("\"%s\" is not a pattern that p2pshare understands", names.EscapeCut(line, names.WhatShownMax))
 	}
@@ -252,26 +259,31 @@ func translateGlob(glob string) (string, error) {
 		part := regexp.QuoteMeta(glob[:n])
 		switch c := glob[0]; {
 		case strings.HasPrefix(glob, "/**/"):
-			part, n = "/(?:.*/)?", 4
+			part = "/(?:.*/)?"
+			n = 4
 		case strings.HasPrefix(glob, "**"):
-			part, n = ".*", 2
+			part = ".*"
+			n = 2
 		case c == '*':
 			part = "[^/]*"
 		case c == '?':
 			part = "[^/]"
 		case c == '{':
-			part, braces = "(?:", braces+1
+			part = "(?:"
+			braces++
 		case c == ',' && braces > 0:
 			part = "|"
 		case c == '}' && braces > 0:
-			part, braces = ")", braces-1
+			part = ")"
+			braces--
 		case c == '[':
 			class, _, closed := strings.Cut(glob[1:], "]")
 			if !closed || class == "" {
 				return "", errUnclosed
 			}
 			members, not := strings.CutPrefix(class, "!")
-			part, n = "[", len(class)+2
+			part = "["
+			n = len(class) + 2
 			if not {
 				part = "[^"
 			}
@@ -281,7 +293,8 @@ func translateGlob(glob string) (string, error) {
 			if size == 0 {
 				return "", errUnclosed
 			}
-			part, n = regexp.QuoteMeta(glob[1:1+size]), 1+size
+			part = regexp.QuoteMeta(glob[1 : 1+size])
+			n = 1 + size
 		}
 		out.WriteString(part)
 		glob = glob[n:]

@@ -160,7 +160,8 @@ func (d *Download) nextRequestable(src *source, i, end int64, s Source) int64 {
 // rarer. Otherwise it examines several blocks, starting at a random place, and returns the first of the
 // rarest groups.
 func (d *Download) rarestGroup(s Source, src *source, end int64) int64 {
-	best, least := end, 256
+	best := end
+	least := 256
 	perfect := 0
 	if src.have != nil {
 		perfect = 1 // partialCount includes src itself
@@ -168,7 +169,8 @@ func (d *Download) rarestGroup(s Source, src *source, end int64) int64 {
 	consider := func(i int64) bool {
 		copies := int(d.partialCount[i])
 		if copies < least && !d.prefersPartialSource(src, i) {
-			best, least = i, copies
+			best = i
+			least = copies
 		}
 		return least <= perfect
 	}
@@ -269,7 +271,8 @@ func (d *Download) pickDuplicateRequest(s Source, src *source, maxGroups int64, 
 			continue
 		}
 		if span, ok := d.findTailToDuplicate(s, src, o.span, min(maxGroups, d.groupsWorthRequestingAgain(src, due)), end); ok {
-			best, latest = span, due
+			best = span
+			latest = due
 		}
 	}
 	return best, latest > 0
@@ -390,7 +393,8 @@ func (d *Download) overlapsWantedSpan(span content.Span) bool {
 func (d *Download) isUsefulForFocus(src *source) bool {
 	missing := false
 	for _, f := range d.focus {
-		from, end := max(0, f.First), min(f.End(), d.have.Len())
+		from := max(0, f.First)
+		end := min(f.End(), d.have.Len())
 		if bitfield.Next(from, end, src.have, d.have) < end {
 			return true
 		}

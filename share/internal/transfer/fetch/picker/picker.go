@@ -290,7 +290,8 @@ func (d *Download) Next(s Source, now time.Duration) (content.Span, bool) {
 func (d *Download) MarkArrived(s Source, group int64, now time.Duration) (fresh bool) {
 	if src := d.sources[s]; src != nil {
 		src.rate.addSample(1, now-src.since)
-		src.since, src.stalled = now, false
+		src.since = now
+		src.stalled = false
 	}
 	return d.have.Set(group)
 }
@@ -307,7 +308,8 @@ func (d *Download) Settled(s Source, span content.Span) {
 	if src := d.sources[s]; src != nil {
 		src.pending -= span.Count
 		if src.pending <= 0 {
-			src.pending, src.stalled = 0, false
+			src.pending = 0
+			src.stalled = false
 		}
 	}
 	if !o.lapsed {

@@ -97,7 +97,8 @@ func checkRedirect(next *http.Request, past []*http.Request) error {
 	if past[len(past)-1].URL.Scheme == "https" && next.URL.Scheme != "https" {
 		return errors.New("it redirects from https to http")
 	}
-	next.URL.Fragment, next.URL.RawFragment = "", ""
+	next.URL.Fragment = ""
+	next.URL.RawFragment = ""
 	next.URL.RawQuery = escapeQuery(next.URL.RawQuery)
 	if reason := names.RedirectFault(next.URL); reason != "" {
 		return errors.New("it redirects to an invalid mirror URL: " + reason)
