@@ -83,7 +83,7 @@ func TestManPages(t *testing.T) {
 		}
 		for line := range strings.Lines(page) {
 			known := slices.ContainsFunc(macros, func(macro string) bool { return strings.HasPrefix(line, macro) })
-			if strings.HasPrefix(line, "'") || strings.HasPrefix(line, ".") && !known {
+			if strings.HasPrefix(line, "'") || (strings.HasPrefix(line, ".") && !known) {
 				t.Errorf("%s: %q", cmd.CommandPath(), line)
 			}
 		}

@@ -35,7 +35,8 @@ func TestSingleCommandBehavesLikeAllCommands(t *testing.T) {
 				root.SetOut(&out)
 				root.SetErr(&out)
 				root.SetArgs(slices.Concat(args, more))
-				err, hint := root.Execute(), ""
+				err := root.Execute()
+				hint := ""
 				if e := (*fault.Error)(nil); errors.As(err, &e) {
 					hint = e.Hint
 				}

@@ -30,7 +30,8 @@ func TestLookupsUseTheGivenNameServer(t *testing.T) {
 			if err != nil || m.Unpack(buf[:n]) != nil {
 				return
 			}
-			m.Response, m.Authoritative = true, true
+			m.Response = true
+			m.Authoritative = true
 			m.Answers = []dnsmessage.Resource{{Header: dnsmessage.ResourceHeader{Name: m.Questions[0].Name, Class: dnsmessage.ClassINET},
 				Body: &dnsmessage.TXTResource{TXT: []string{"answer"}}}}
 			if answer, err := m.Pack(); err == nil {

@@ -73,7 +73,8 @@ func TestHelpFitsEightyColumns(t *testing.T) {
 	}
 	for what, text := range texts {
 		for line := range strings.Lines(text) {
-			if line = strings.TrimSuffix(line, "\n"); utf8.RuneCountInString(line) > human.ScreenColumns {
+			line = strings.TrimSuffix(line, "\n")
+			if utf8.RuneCountInString(line) > human.ScreenColumns {
 				t.Errorf("%s: more than %d columns: %s", what, human.ScreenColumns, line)
 			}
 		}

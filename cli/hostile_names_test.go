@@ -123,9 +123,11 @@ func TestCommandsEscapeHostileNames(t *testing.T) {
 			}
 		}
 	}
-	refused, shown := refusedNames, shownNames
+	refused := refusedNames
+	shown := shownNames
 	if testing.Short() { // one name of each kind runs the same code
-		refused, shown = map[string]string{"escape": refusedNames["escape"]}, map[string]string{"invisible": shownNames["invisible"]}
+		refused = map[string]string{"escape": refusedNames["escape"]}
+		shown = map[string]string{"invisible": shownNames["invisible"]}
 	}
 	for _, use := range nameUses {
 		for what, name := range refused {

@@ -137,7 +137,7 @@ func TestManualMentionsOnlyExistingCommandsAndFlags(t *testing.T) {
 				continue
 			}
 			named++
-			if found, rest, err := root.Find(words); err != nil || found == root || found.HasSubCommands() && len(rest) > 0 && found.Name() != "config" {
+			if found, rest, err := root.Find(words); err != nil || found == root || (found.HasSubCommands() && len(rest) > 0 && found.Name() != "config") {
 				t.Errorf("%s: there is no command p2pshare %s", path, strings.Join(words, " "))
 			}
 		}
@@ -157,7 +157,8 @@ func TestHelpShowsThePagesOfTheManual(t *testing.T) {
 			t.Errorf("help %s prints what a terminal can't show:\n%s", topic, text)
 		}
 		for line := range strings.Lines(text) {
-			if line = strings.TrimSuffix(line, "\n"); human.Width(line) > human.ScreenColumns && !strings.HasPrefix(line, "  ") && strings.Contains(line, " ") {
+			line = strings.TrimSuffix(line, "\n")
+			if human.Width(line) > human.ScreenColumns && !strings.HasPrefix(line, "  ") && strings.Contains(line, " ") {
 				t.Errorf("help %s: more than %d columns: %s", topic, human.ScreenColumns, line)
 			}
 		}

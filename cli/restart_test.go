@@ -52,7 +52,8 @@ func TestSettingsStayAfterRestart(t *testing.T) {
 	os.Mkdir(home, 0o700)
 	os.WriteFile(configFile, []byte("max_up = \"1M\" # slow line\n"), 0o600)
 	env := map[string]string{"HOME": me, "USERPROFILE": me, "AppData": me, "DISPLAY": "none", "P2PSHARE_MAX_DOWN": "3M"}
-	events, ended := make(eventWriter, 100), make(chan int, 1)
+	events := make(eventWriter, 100)
+	ended := make(chan int, 1)
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {
 		defer close(ended)
@@ -74,7 +75,8 @@ func TestSettingsStayAfterRestart(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer answer.Body.Close()
-		if text, _ = io.ReadAll(answer.Body); answer.StatusCode != status || json.Unmarshal(text, &now) != nil {
+		text, _ = io.ReadAll(answer.Body)
+		if answer.StatusCode != status || json.Unmarshal(text, &now) != nil {
 			t.Fatalf("%s: %s %s, want %d", path, answer.Status, text, status)
 		}
 		if in := new(control.LoggedIn); json.Unmarshal(text, in) == nil && in.In {

@@ -343,7 +343,7 @@ func cmdUntil(ts *testscript.TestScript, neg bool, args []string) {
 }
 
 func cmdCapture(ts *testscript.TestScript, neg bool, args []string) {
-	if neg || len(args) != 2 && len(args) != 3 {
+	if neg || (len(args) != 2 && len(args) != 3) {
 		ts.Fatalf("usage: capture VAR REGEXP [NAME]")
 	}
 	stdout := ts.ReadFile("stdout")

@@ -40,7 +40,8 @@ func TestDaemonOfRootInTheDataDirectoryOfAUser(t *testing.T) {
 		kill = func() { cmd.Process.Kill(); cmd.Wait() }
 		var printed string
 		for lines := bufio.NewScanner(out); lines.Scan(); {
-			if printed += lines.Text(); strings.Contains(printed, `"event":"ready"`) {
+			printed += lines.Text()
+			if strings.Contains(printed, `"event":"ready"`) {
 				return cmd.Process.Pid, kill
 			}
 		}

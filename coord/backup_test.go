@@ -227,7 +227,11 @@ func TestBackupWithWrongFoundingRecordIsRefused(t *testing.T) {
 				t.Fatal(err)
 			}
 			f := h
-			f.Term, f.Index, f.State, f.Size, f.SHA256 = term, 1, s.Hash(), int64(body.Len()), sha256.Sum256(body.Bytes())
+			f.Term = term
+			f.Index = 1
+			f.State = s.Hash()
+			f.Size = int64(body.Len())
+			f.SHA256 = sha256.Sum256(body.Bytes())
 			data, err := json.Marshal(f)
 			if err != nil {
 				t.Fatal(err)

@@ -65,7 +65,8 @@ func TestRepeatedPinGetsItsOwnExpiry(t *testing.T) {
 		s, groups, lead := newFaultTest(t)
 		pin := func(days time.Duration) error {
 			o := pinOf("x")
-			o.Expires, o.Expect = time.Now().Add(days*24*time.Hour), ExpectNone
+			o.Expires = time.Now().Add(days * 24 * time.Hour)
+			o.Expect = ExpectNone
 			_, err := s.peers[lead].Client(s.id).Pin(t.Context(), o)
 			return err
 		}

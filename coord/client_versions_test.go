@@ -16,9 +16,13 @@ import (
 // pinVersion gives the name "nfilm" a new content, as the command pin does. It does not wait for replicas.
 func (w *world) pinVersion(i int, g GroupID, text string, size int64, replicas int) content.ID {
 	w.t.Helper()
-	ctx, cl := w.t.Context(), w.peers[i].Client(g)
+	ctx := w.t.Context()
+	cl := w.peers[i].Client(g)
 	o := pinOf(text)
-	o.Name, o.Size, o.Replicas, o.Source = "nfilm", size, replicas, &Source{Peer: w.peers[i].selfPeer()}
+	o.Name = "nfilm"
+	o.Size = size
+	o.Replicas = replicas
+	o.Source = &Source{Peer: w.peers[i].selfPeer()}
 	o.Original = share.Original{Mode: 0o640, Modified: time.Now().UTC()}
 	if b, _, err := cl.Resolve(ctx, "nfilm", ReadOptions{}); err == nil {
 		previous, _, err := cl.PinsOf(ctx, []content.ID{b.ID}, ReadOptions{}, false)
@@ -113,7 +117,8 @@ func TestOnlyAnAdminDiscardsEarlierVersions(t *testing.T) {
 		w := newWorld(t, 2)
 		g := w.createGroup(1)[0].ID()
 		w.join(1, AsWriter)
-		first, second := w.storeVersion(g, "first", 10, 1, 1), w.storeVersion(g, "second", 10, 1, 1)
+		first := w.storeVersion(g, "first", 10, 1, 1)
+		second := w.storeVersion(g, "second", 10, 1, 1)
 		index, err := w.peers[1].Client(g).Unpin(t.Context(), "nfilm", ExpectAny)
 		if err != nil {
 			t.Fatal(err)
@@ -142,7 +147,9 @@ func TestMembersTryADirectoryThatThePlanHasNoRoomFor(t *testing.T) {
 		cl := w.peers[0].Client(g)
 		pin := func(name string) content.ID {
 			o := pinOf(name)
-			o.Kind, o.Size, o.Replicas = KindDir, 700<<20, 1
+			o.Kind = KindDir
+			o.Size = 700 << 20
+			o.Replicas = 1
 			w.stores.offer(o.ID, true)
 			if _, err := cl.Pin(t.Context(), o); err != nil {
 				t.Fatal(err)
@@ -220,7 +227,8 @@ func TestMemberCopiesTheVersionsThatItHasMissed(t *testing.T) {
 		w := newWorld(t, 2)
 		g := w.createGroup(1)[0].ID()
 		const size = 400 << 20
-		first, second := w.storeVersion(g, "first", size, 2, 1), w.storeVersion(g, "second", size, 2, 1)
+		first := w.storeVersion(g, "first", size, 2, 1)
+		second := w.storeVersion(g, "second", size, 2, 1)
 		w.stores.offer(first, false)
 		w.join(1, AsStorage)
 		w.eventually("the new member has both versions", func() bool { return len(w.holders(first))+len(w.holders(second)) == 4 })
@@ -242,7 +250,8 @@ func TestVersionLeavesAMemberOnlyAfterAProof(t *testing.T) {
 		g := w.createGroup(1)[0].ID()
 		first := w.storeVersion(g, "first", 10, ReplicasAll, 1)
 		w.storeVersion(g, "second", 10, ReplicasAll, 1)
-		old, next := w.stores.store(w.peers[0].n.ID()), w.stores.store(w.peers[1].n.ID())
+		old := w.stores.store(w.peers[0].n.ID())
+		next := w.stores.store(w.peers[1].n.ID())
 		setRotten := func(isRotten bool) {
 			next.mu.Lock()
 			defer next.mu.Unlock()

@@ -65,7 +65,9 @@ func (p *testPeer) start(t testing.TB) {
 		p.prepare(c)
 	}
 	ended := make(chan struct{})
-	p.Coord, p.down, p.ended = c, false, ended
+	p.Coord = c
+	p.down = false
+	p.ended = ended
 	p.stop = background(func(ctx context.Context) error {
 		defer close(ended)
 		return c.Run(ctx)
@@ -268,7 +270,8 @@ func (w *world) hashesAgree(groups []*Group) bool {
 		var at uint64
 		n.FSM.View(func(s *pinset.State) { h, at = s.Hash(), s.Index() })
 		if i == 0 {
-			first, index = h, at
+			first = h
+			index = at
 		} else if h != first || at != index {
 			return false
 		}

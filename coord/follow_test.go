@@ -42,7 +42,8 @@ func TestFollowerServesCachedAnswersWithAge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 4)
 		groups := w.createGroup(3)
-		id, ctx := groups[0].ID(), t.Context()
+		id := groups[0].ID()
+		ctx := t.Context()
 		admin := w.peers[0].Client(id)
 		link := w.groupLink(groups[0])
 		link.Members = link.Members[:1]
@@ -193,7 +194,8 @@ func TestOpenReadingAllowsOnlyReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3)
 		g := w.createGroup(1)[0]
-		id, ctx := g.ID(), t.Context()
+		id := g.ID()
+		ctx := t.Context()
 		admin := w.peers[0].Client(id)
 		w.join(2, AsReader)
 		if err := errors.Join(admin.SetOpen(ctx, true), admin.Remove(ctx, w.peers[2].n.ID())); err != nil {

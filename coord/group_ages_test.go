@@ -124,7 +124,7 @@ func TestInvitationLifetimeIgnoresWrongClocks(t *testing.T) {
 				time.Sleep(5 * time.Second)
 				wrong = c.used
 				time.Sleep(c.after)
-				if _, err := w.peers[1].Join(t.Context(), token, "", MemberOptions{Capacity: 1 << 30}); (err == nil) != c.works || err != nil && !errors.Is(err, ErrToken) {
+				if _, err := w.peers[1].Join(t.Context(), token, "", MemberOptions{Capacity: 1 << 30}); (err == nil) != c.works || (err != nil && !errors.Is(err, ErrToken)) {
 					t.Errorf("join: %v, want it to work: %v", err, c.works)
 				}
 			})

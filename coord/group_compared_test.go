@@ -14,7 +14,9 @@ func TestMemberBackAfterLongAbsenceMakesQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorldOf(t, 3, func(_ int, p *testPeer) {
 			p.prepare = func(c *Coord) {
-				c.sim.snapshotThreshold, c.sim.trailingLogs, c.sim.raftlog = 40, 1, raftlog.Config{SegmentSize: 4 << 10}
+				c.sim.snapshotThreshold = 40
+				c.sim.trailingLogs = 1
+				c.sim.raftlog = raftlog.Config{SegmentSize: 4 << 10}
 			}
 		})
 		groups := w.createGroup(3)

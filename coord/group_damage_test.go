@@ -31,7 +31,8 @@ func TestFlippedBitsAreDetected(t *testing.T) {
 	var id GroupID
 	synctest.Test(t, func(t *testing.T) {
 		dir, g := copyMember(t)
-		files, id = readTree(t, dir), g
+		files = readTree(t, dir)
+		id = g
 	})
 	dir := filepath.Join(t.TempDir(), "m")
 	writeTree(t, dir, files, "", nil)
@@ -55,7 +56,8 @@ func TestFlippedBitsAreDetected(t *testing.T) {
 	for i := range flips {
 		name := names[i%len(names)]
 		b := bytes.Clone(files[name])
-		at, bit := rng.IntN(len(b)), rng.IntN(8)
+		at := rng.IntN(len(b))
+		bit := rng.IntN(8)
 		b[at] ^= 1 << bit
 		copyDir := filepath.Join(t.TempDir(), "m")
 		writeTree(t, copyDir, files, name, b)
@@ -91,7 +93,8 @@ type startState struct {
 
 // readMember reads everything that a member reads when it starts.
 func readMember(dir string, id GroupID) (k startState, err error) {
-	if k.file, _, err = record.Read(dir, id); err != nil {
+	k.file, _, err = record.Read(dir, id)
+	if err != nil {
 		return k, err
 	}
 	log, snapshots, err := raftlog.Open(dir, raftlog.Config{})
@@ -118,7 +121,11 @@ func readMember(dir string, id GroupID) (k startState, err error) {
 	}
 	k.term, err = log.GetUint64([]byte("CurrentTerm"))
 	k.marked = log.Committed()
-	f.View(func(s *pinset.State) { k.hash, k.index, k.pins = s.Hash(), s.Index(), s.Counts().Pins })
+	f.View(func(s *pinset.State) {
+		k.hash = s.Hash()
+		k.index = s.Index()
+		k.pins = s.Counts().Pins
+	})
 	return k, err
 }
 
@@ -216,7 +223,8 @@ func TestGroupFileIsRestoredFromItsCopy(t *testing.T) {
 				if err != nil || mended == nil || !reflect.DeepEqual(f, want) {
 					t.Errorf("%s %s: %+v, mended %v, %v, want it mended from the other", name, what, f, mended, err)
 				}
-				if f, mended, err = record.Read(g.dir, g.id); err != nil || mended != nil || !reflect.DeepEqual(f, want) {
+				f, mended, err = record.Read(g.dir, g.id)
+				if err != nil || mended != nil || !reflect.DeepEqual(f, want) {
 					t.Errorf("%s %s, read again: %+v, mended %v, %v, want nothing to mend", name, what, f, mended, err)
 				}
 			}

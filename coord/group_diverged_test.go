@@ -43,7 +43,8 @@ func (w *world) markOf(i int) (path string, data []byte) {
 	if err != nil || len(found) != 1 {
 		w.t.Fatalf("the commit index is in %q, %v", found, err)
 	}
-	if data, err = os.ReadFile(found[0]); err != nil {
+	data, err = os.ReadFile(found[0])
+	if err != nil {
 		w.t.Fatal(err)
 	}
 	return found[0], data
@@ -75,7 +76,8 @@ func TestMemberWithLostChangesStops(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorldOf(t, 3, func(_ int, p *testPeer) {
 					p.prepare = func(c *Coord) { // small segments, because deleted entries can be read until their segment is deleted
-						c.sim.trailingLogs, c.sim.raftlog = 1, raftlog.Config{SegmentSize: 4 << 10}
+						c.sim.trailingLogs = 1
+						c.sim.raftlog = raftlog.Config{SegmentSize: 4 << 10}
 					}
 				})
 				groups := w.createGroup(3)

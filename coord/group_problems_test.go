@@ -47,9 +47,11 @@ func TestLastingProblemIsLoggedOnce(t *testing.T) {
 			}
 			time.Sleep(15 * time.Second)
 			text := log.take()
-			begins, ends := "a member does not answer", "a member answers again"
+			begins := "a member does not answer"
+			ends := "a member answers again"
 			if down == 2 {
-				begins, ends = "the group has no leader", "the group has a leader again"
+				begins = "the group has no leader"
+				ends = "the group has a leader again"
 			}
 			if strings.Count(text, begins) != 1 || strings.Count(text, ends) != 1 || strings.Count(text, "\n") > 12 {
 				t.Errorf("%d down for a minute: want %q and %q, once each, and hardly more:\n%.3000s", down, begins, ends, text)
@@ -96,7 +98,7 @@ func TestFullDiskIsLogged(t *testing.T) {
 	} {
 		replica.MarkIfDiskFull(&tt.is, p.Size, tt.free)
 		h := HealthOf(p, map[Peer]Holding{"b": tt.is})
-		if (h.DiskFull == "b") != tt.full || tt.full && h.Health != HealthNoRoom {
+		if (h.DiskFull == "b") != tt.full || (tt.full && h.Health != HealthNoRoom) {
 			t.Errorf("%s: %+v of %+v, want the disk full: %v", tt.what, h, tt.is, tt.full)
 		}
 	}

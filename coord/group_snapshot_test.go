@@ -21,7 +21,8 @@ func TestOldLeaderWithUncommittedEntriesTakesSnapshot(t *testing.T) {
 				// raft-wal can read deleted entries until their segment is deleted.
 				c.sim.raftlog = raftlog.Config{SegmentSize: 4 << 10}
 				if i > 0 { // the first peer leads, and must not have a snapshot
-					c.sim.snapshotThreshold, c.sim.trailingLogs = 40, 10
+					c.sim.snapshotThreshold = 40
+					c.sim.trailingLogs = 10
 				}
 			}
 		})

@@ -89,14 +89,15 @@ func (s *fakeStore) has(id content.ID) bool {
 // isReachable reports whether any peer with the content can be reached.
 func (s *fakeStore) isReachable(id content.ID, sources []peer.AddrInfo) bool {
 	s.net.mu.Lock()
-	origin, cut := s.net.origins[id], s.net.cut
+	origin := s.net.origins[id]
+	cut := s.net.cut
 	stores := maps.Clone(s.net.stores)
 	s.net.mu.Unlock()
 	if origin {
 		return true
 	}
 	for _, p := range sources {
-		if x := stores[p.ID]; x != nil && x != s && (cut == nil || !cut(s.self, p.ID) && !cut(p.ID, s.self)) && x.has(id) {
+		if x := stores[p.ID]; x != nil && x != s && (cut == nil || (!cut(s.self, p.ID) && !cut(p.ID, s.self))) && x.has(id) {
 			return true
 		}
 	}
@@ -118,7 +119,8 @@ func (s *fakeStore) Hold(ctx context.Context, id content.ID, o share.HoldOptions
 	}
 	s.attempts++
 	s.previous = o.Previous
-	lies, rate := s.lies, s.rate
+	lies := s.lies
+	rate := s.rate
 	s.mu.Unlock()
 	wait := time.Millisecond + time.Duration(float64(o.Size)/float64(rate)*float64(time.Second))
 	select {
@@ -230,7 +232,8 @@ func (s *fakeStore) Scrub(_ context.Context, id content.ID, o share.ScrubOptions
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, here := s.have[id]; here {
-		x.Damaged, x.Verified = false, time.Now()
+		x.Damaged = false
+		x.Verified = time.Now()
 		s.have[id] = x
 		delete(s.rotten, id)
 	}
@@ -239,9 +242,10 @@ func (s *fakeStore) Scrub(_ context.Context, id content.ID, o share.ScrubOptions
 
 func (s *fakeStore) Challenge(_ context.Context, id content.ID, _ share.Kind, p peer.AddrInfo) error {
 	s.net.mu.Lock()
-	x, cut := s.net.stores[p.ID], s.net.cut
+	x := s.net.stores[p.ID]
+	cut := s.net.cut
 	s.net.mu.Unlock()
-	if x == nil || cut != nil && (cut(s.self, p.ID) || cut(p.ID, s.self)) {
+	if x == nil || (cut != nil && (cut(s.self, p.ID) || cut(p.ID, s.self))) {
 		return share.ErrUnreachable
 	}
 	x.mu.Lock()

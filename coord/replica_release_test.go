@@ -313,7 +313,8 @@ func TestReplacedVersionStaysAsLongAsAnUnpinnedOne(t *testing.T) {
 		id := w.createGroup(1)[0].ID()
 		old := w.pinAt(0, id, "film", 1)
 		o := pinOf("film, emptied")
-		o.Name, o.Replicas = "nfilm", 1
+		o.Name = "nfilm"
+		o.Replicas = 1
 		w.stores.offer(o.ID, true)
 		if _, err := w.peers[0].Client(id).Pin(t.Context(), o); err != nil {
 			t.Fatal(err)
@@ -358,7 +359,8 @@ func TestNewVersionIsBuiltFromTheOld(t *testing.T) {
 		w := newWorld(t, 1)
 		id := w.createGroup(1)[0].ID()
 		store := w.stores.store(w.peers[0].n.ID())
-		o, want := pinOf("film"), content.ID{}
+		o := pinOf("film")
+		want := content.ID{}
 		for _, version := range []string{"first", "second", "third"} {
 			o.ID = content.Root([]byte(version))
 			w.stores.offer(o.ID, true)

@@ -43,7 +43,8 @@ func (w *world) countHealthy(i int, g GroupID) (ok, all int) {
 		if err != nil {
 			return 0, -1
 		}
-		if all++; HealthOf(p, nil).Health == HealthOK {
+		all++
+		if HealthOf(p, nil).Health == HealthOK {
 			ok++
 		}
 	}
@@ -223,7 +224,8 @@ func TestBusyReplicatorLooksOnceASecond(t *testing.T) {
 			time.Sleep(replica.ReplicateLeast / 2)
 			synctest.Wait()
 			if s := g.replicator.Load().State; s != last {
-				looks, last = looks+1, s
+				looks++
+				last = s
 			}
 		}
 		if want := int(length / replica.ReplicateEvery); looks < want-1 || looks > want+1 {

@@ -75,7 +75,8 @@ func TestPagesFitIntoALine(t *testing.T) {
 		var a wire.Answer
 		answer.AddMembers(&a, s, plan, nil, after, wire.PageMax)
 		fits("members", a)
-		members, more = members+len(a.Members), a.More
+		members += len(a.Members)
+		more = a.More
 		after = a.Members[len(a.Members)-1].Peer
 	}
 	if members != pinset.MembersMax {
@@ -86,7 +87,8 @@ func TestPagesFitIntoALine(t *testing.T) {
 		var a wire.Answer
 		answer.AddChanges(&a, s, index, wire.PageMax)
 		fits("changes", a)
-		changes, more = changes+len(a.Changes), a.More
+		changes += len(a.Changes)
+		more = a.More
 		index = a.Changes[len(a.Changes)-1].Index
 	}
 	if want := len(commands) + 1; changes != want {

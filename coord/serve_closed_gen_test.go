@@ -34,21 +34,31 @@ func (c *accessTest) request(o wire.Op) wire.Request {
 		return r
 	case wire.OpPin:
 		p := pinOf(fmt.Sprint(c.rng.Uint32()))
-		r.Name, r.Lookup, r.ID, r.Kind, r.Size, r.Replicas, r.Expect = string(p.Name), p.Name.Lookup(), &p.ID, p.Kind, p.Size, 3, ExpectAny
+		r.ID = &p.ID
+		r.Replicas = 3
+		r.Expect = ExpectAny
+		r.Name, r.Lookup = string(p.Name), p.Name.Lookup()
+		r.Kind = p.Kind
+		r.Size = p.Size
 	case wire.OpUnpin:
-		r.ID, r.Expect = &id, ExpectAny
+		r.ID = &id
+		r.Expect = ExpectAny
 	case wire.OpInvite:
 		var k pinset.Key
 		c.fill(k[:])
-		r.Token, r.Admit, r.TTL = &k, AsVoter, time.Hour.Milliseconds()
+		r.Token = &k
+		r.Admit = AsVoter
+		r.TTL = time.Hour.Milliseconds()
 	case wire.OpRemove:
 		r.Peer = Peer(c.peers[theThird].n.ID().String())
 	case wire.OpVote, wire.OpUnvote:
 		r.Peer = Peer(c.peers[theLearner].n.ID().String())
 	case wire.OpGrant:
-		r.Peer, r.Role = Peer(c.peers[theStranger].n.ID().String()), RoleAdmin
+		r.Peer = Peer(c.peers[theStranger].n.ID().String())
+		r.Role = RoleAdmin
 	case wire.OpRevoke:
-		r.Peer, r.Role = Peer(c.peers[theReader].n.ID().String()), RoleReader
+		r.Peer = Peer(c.peers[theReader].n.ID().String())
+		r.Role = RoleReader
 	case wire.OpUpdate:
 		r.Addrs = []string{"/ip4/10.9.9.9/tcp/1"}
 	case wire.OpReport:
@@ -62,7 +72,8 @@ func (c *accessTest) request(o wire.Op) wire.Request {
 		var s pinset.Signature
 		c.fill(k[:])
 		c.fill(s[:])
-		r.Token, r.Signature = &k, &s
+		r.Token = &k
+		r.Signature = &s
 	}
 	c.fill(r.Client[:])
 	r.Seq = 1 + c.rng.Uint64N(1<<40)
@@ -154,7 +165,8 @@ func (c *accessTest) joinBy(who, whom int, t Token, change func(statement *joini
 	}
 	key := t.PublicKey()
 	signature := pinset.Signature(ed25519.Sign(t.Key(), invite.JoinStatement(j.group, j.epoch, j.joiner, j.member, j.theirs, j.ours)))
-	r.Token, r.Signature = &key, &signature
+	r.Token = &key
+	r.Signature = &signature
 	return k.Ask(c.t.Context(), r)
 }
 
@@ -245,7 +257,8 @@ func (c *accessTest) allow(ops []wire.Op) {
 						r.Peer = Peer(c.peers[theStranger].n.ID().String())
 					}
 				case o == wire.OpRevoke && whom == theThird:
-					r.Peer, r.Role = Peer(c.peers[theWriter].n.ID().String()), RoleWriter
+					r.Peer = Peer(c.peers[theWriter].n.ID().String())
+					r.Role = RoleWriter
 				case o == wire.OpGrant && whom == theThird:
 					r.Role = RoleWriter
 				}

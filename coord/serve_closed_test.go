@@ -269,10 +269,12 @@ func (c *accessTest) hangUp() {
 func (c *accessTest) send(who, way, whom int, r wire.Request) (a wire.Answer, err error) {
 	for range 3 {
 		var k *ask.Conn
-		if k, err = c.dial(who, way, whom); err != nil {
+		k, err = c.dial(who, way, whom)
+		if err != nil {
 			return wire.Answer{}, err
 		}
-		if a, err = k.Ask(c.t.Context(), r); !errors.Is(err, ask.ErrLost) {
+		a, err = k.Ask(c.t.Context(), r)
+		if !errors.Is(err, ask.ErrLost) {
 			break
 		}
 	}
@@ -334,7 +336,7 @@ var closedPeerNames = [closedPeers]string{"admin", "voter", "third voter", "lear
 func (c *accessTest) refuseRequests(ops []wire.Op) {
 	for _, o := range ops {
 		for who := theVoter; who < closedPeers; who++ {
-			if slices.Contains(allowedOps[o], who) && o != wire.OpJoin || who == theThird {
+			if (slices.Contains(allowedOps[o], who) && o != wire.OpJoin) || who == theThird {
 				continue
 			}
 			before := c.now()
@@ -344,7 +346,8 @@ func (c *accessTest) refuseRequests(ops []wire.Op) {
 				if i%4 > 0 {
 					c.mutate(&r, "Origin")
 				}
-				way, whom := i%len(c.openings(who)), c.server(who)
+				way := i % len(c.openings(who))
+				whom := c.server(who)
 				if k, err := c.dial(who, way, whom); err == nil && i%4 == 3 {
 					c.sendGarbled(what, k, r)
 					continue
@@ -413,7 +416,8 @@ func (c *accessTest) sendGarbled(what string, k *ask.Conn, r wire.Request) {
 	k.Mu.Lock()
 	k.Waiting[tag] = answers
 	k.Mu.Unlock()
-	if data, err = json.Marshal(fields); err != nil {
+	data, err = json.Marshal(fields)
+	if err != nil {
 		c.t.Fatal(err)
 	}
 	k.Stream.Write(append(data, '\n'))

@@ -23,7 +23,8 @@ func TestConcurrentWritesAreDecidedInOrder(t *testing.T) {
 			tasks.Go(func() {
 				name := fmt.Sprintf("name %d", i%names)
 				o := pinOf(fmt.Sprintf("content %d", i))
-				o.Name, o.Expect = pinOf(name).Name, ExpectNone
+				o.Name = pinOf(name).Name
+				o.Expect = ExpectNone
 				index, err := cl.Pin(t.Context(), o)
 				var conflict *AnswerError
 				mu.Lock()

@@ -126,7 +126,8 @@ func (f *simFile) WriteAt(b []byte, off int64) (int, error) {
 	f.WritableFile.ReadAt(old, off)
 	f.unsynced = append(f.unsynced, overwritten{old, off})
 	if off != f.begin+int64(len(f.written)) {
-		f.written, f.begin = f.written[:0], off
+		f.written = f.written[:0]
+		f.begin = off
 	}
 	f.written = append(f.written, b...)
 	return f.WritableFile.WriteAt(b, off)

@@ -65,7 +65,7 @@ func (n *simNet) set(from, to peer.ID, c cut) {
 	n.cuts[[2]peer.ID{from, to}] = c
 	var ended []*simStream
 	for s := range n.streams {
-		if c == refused && (s.from == from && s.to == to || s.from == to && s.to == from) {
+		if c == refused && ((s.from == from && s.to == to) || (s.from == to && s.to == from)) {
 			ended = append(ended, s)
 		}
 	}

@@ -183,9 +183,11 @@ func newSimulation(t testing.TB, count int, random *rand.Rand, inMemory bool) *s
 		p.prepare = func(c *Coord) {
 			s.disks[i] = new(simDisk)
 			c.sim.raftlog = raftlog.Config{SegmentSize: 16 << 10, Faults: s.disks[i].faults()}
-			c.sim.snapshotThreshold, c.sim.trailingLogs = 40, 10
+			c.sim.snapshotThreshold = 40
+			c.sim.trailingLogs = 10
 			if s.net != nil {
-				c.sim.carrier, c.links.Node = s.net.carrier, simNode{p.n, s.net}
+				c.sim.carrier = s.net.carrier
+				c.links.Node = simNode{p.n, s.net}
 			}
 		}
 	})
@@ -223,7 +225,8 @@ func simulate(t *testing.T, seed uint64, inMemory bool) time.Duration {
 	}
 	terms := 0
 	s.won.Range(func(any, any) bool { terms++; return true })
-	s.counts["terms"], s.counts["voters"] = terms, voters
+	s.counts["terms"] = terms
+	s.counts["voters"] = voters
 	t.Logf("%s: %v", time.Since(start).Round(time.Second), s.counts)
 	return time.Since(start)
 }

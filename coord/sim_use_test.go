@@ -104,7 +104,7 @@ func (s *simulation) regrant() {
 	} else {
 		err = s.peers[i].Client(s.id).Revoke(ctx, id.ID, RoleReader)
 	}
-	if err == nil || reader && errors.Is(err, ErrExists) || !reader && errors.Is(err, ErrNotFound) {
+	if err == nil || (reader && errors.Is(err, ErrExists)) || (!reader && errors.Is(err, ErrNotFound)) {
 		s.counts["grants"]++
 		s.reader = &reader
 	}
@@ -262,7 +262,8 @@ func (s *simulation) revertDisk() {
 		members = s.members()
 		return len(members) > 0 && s.hashesAgree(members)
 	})
-	if n, err = members[0].activeNode(); err != nil {
+	n, err = members[0].activeNode()
+	if err != nil {
 		s.t.Fatal(err)
 	}
 	n.FSM.View(s.check)
@@ -288,13 +289,16 @@ func (s *simulation) findWrongReplica() string {
 	for p := range state.Pins(content.ID{}) {
 		place, _ := plan.Place(p.ID)
 		for _, g := range members {
-			self, store := g.c.selfPeer(), s.stores.store(g.c.node.ID())
-			planned, inState, held := slices.Contains(place.Holders, self), slices.Contains(p.Copies, self), store.has(p.ID)
+			self := g.c.selfPeer()
+			store := s.stores.store(g.c.node.ID())
+			planned := slices.Contains(place.Holders, self)
+			inState := slices.Contains(p.Copies, self)
+			held := store.has(p.ID)
 			if held {
 				s.counts["copies seen"]++
 			}
 			kept := !planned && held && place.Lack != pinset.LackNone // the plan has fewer holders than wanted
-			if held != inState || planned != held && !kept {
+			if held != inState || (planned != held && !kept) {
 				return fmt.Sprintf("%s at %s: planned %v, in the state %v, in the store %v", p.ID.Short(), self, planned, inState, held)
 			}
 		}

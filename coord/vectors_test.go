@@ -32,7 +32,9 @@ func TestVectorsOfGroups(t *testing.T) {
 		t.Fatal(err)
 	}
 	at := ma.StringCast("/ip4/10.77.0.1/tcp/28704")
-	member, talk, group := Peer(id.String()), content.Root([]byte("talk")), GroupID(content.Root([]byte("office")))
+	member := Peer(id.String())
+	talk := content.Root([]byte("talk"))
+	group := GroupID(content.Root([]byte("office")))
 	binding := Binding{Name: "Talk.mp4", ID: talk, Kind: KindFile, Size: 4, By: member, At: 1797751230907, Index: 5}
 	pin := Pin{ID: talk, Kind: KindFile, Size: 4, Replicas: 3, By: member, Index: 5, Names: []string{"Talk.mp4"}, Wanted: 3,
 		Source: &Source{Peer: member, Addrs: []string{at.String()}}, Copies: []Peer{member}}

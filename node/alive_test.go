@@ -107,12 +107,14 @@ func TestAConnectionThatLeadsNowhereIsEnded(t *testing.T) {
 	test := func() {
 		n.checker.CheckConns(t.Context(), conns, func(network.Conn) time.Duration { return time.Second })
 	}
-	if test(); n.host.Network().Connectedness(far.ID()) != network.Connected {
+	test()
+	if n.host.Network().Connectedness(far.ID()) != network.Connected {
 		t.Fatal("a connection that works was ended")
 	}
 	way.cut()
 	for range 5 { // an answer from before the cut may still arrive
-		if test(); n.host.Network().Connectedness(far.ID()) != network.Connected {
+		test()
+		if n.host.Network().Connectedness(far.ID()) != network.Connected {
 			return
 		}
 	}

@@ -55,7 +55,9 @@ func TestBootstrapPeerGetsAllRecordsAgain(t *testing.T) {
 // A share may have been removed while no peer was running.
 func TestBootstrapPeerGetsNoKeysOfAnEarlierRun(t *testing.T) {
 	t.Parallel()
-	dir, removed, kept := t.TempDir(), key(t, "removed"), key(t, "kept")
+	dir := t.TempDir()
+	removed := key(t, "removed")
+	kept := key(t, "kept")
 	earlier, stop := start(t, Config{Dir: dir})
 	resetProviding(t, earlier, removed, kept)
 	stop()
@@ -105,7 +107,8 @@ func TestSilentBootstrapPeerCountsAsLost(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			helper, _ := start(t, Config{Role: RoleHelper})
-			way, lost := layCable(t, helper.Addrs()[0]), &lineWatcher{text: "lost bootstrap peer"}
+			way := layCable(t, helper.Addrs()[0])
+			lost := &lineWatcher{text: "lost bootstrap peer"}
 			n, _ := start(t, Config{Bootstrap: []peer.AddrInfo{{ID: helper.ID(), Addrs: []ma.Multiaddr{way.addr}}}, Log: slog.New(slog.NewTextHandler(lost, nil))})
 			eventually(t, "the peer is in the DHT", func() bool { return n.DHTPeers() == 1 })
 			conn := n.host.Network().ConnsToPeer(helper.ID())[0]

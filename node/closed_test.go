@@ -24,7 +24,8 @@ func TestNetworkKeyText(t *testing.T) {
 	}
 	for i := range text {
 		typo := []byte(text)
-		if typo[i] = 'q'; string(typo) != text {
+		typo[i] = 'q'
+		if string(typo) != text {
 			if _, err := ParseNetworkKey(string(typo)); err == nil {
 				t.Errorf("%s is accepted", typo)
 			}
@@ -64,7 +65,9 @@ func TestOnlyMembersUseAClosedNetwork(t *testing.T) {
 			config := Config{Listen: []ma.Multiaddr{ma.StringCast(listen)}, NoMulticast: true, NoBrowsers: true}
 			throughRelay := ma.StringCast("/ip4/127.0.0.1/tcp/1/p2p/12D3KooWCiKfdhJ8k19ixx1TE4aRX2HvknBKBG5wiudpLrJtdVxS/p2p-circuit")
 			closed := config
-			closed.Role, closed.NetworkKey, closed.Announce = RoleHelper, secret, []ma.Multiaddr{throughRelay}
+			closed.Role = RoleHelper
+			closed.NetworkKey = secret
+			closed.Announce = []ma.Multiaddr{throughRelay}
 			server, err := New(t.Context(), closed)
 			if err != nil {
 				t.Fatal(err)

@@ -47,8 +47,11 @@ func silentUntil(t *testing.T) (addr ma.Multiaddr, end func()) {
 		if err == nil {
 			t.Cleanup(func() { c.Close() })
 			failed = 0
-		} else if failed++; failed == 2 {
-			return ma.StringCast(fmt.Sprintf("/ip4/127.0.0.1/tcp/%d", port)), end
+		} else {
+			failed++
+			if failed == 2 {
+				return ma.StringCast(fmt.Sprintf("/ip4/127.0.0.1/tcp/%d", port)), end
+			}
 		}
 	}
 	t.Fatal("a queue of length 0 takes 64 connections")

@@ -28,7 +28,8 @@ func TestJudgeFarReach(t *testing.T) {
 		"direct":                 {farFacts{hasDHT: true, isWanted: true, isInOwnDHT: true}, []ma.Multiaddr{public}, FarReach{FarDirect, true, true, false}},
 		"Mainline":               {farFacts{hasDHT: true, isWanted: true, meetsInMainline: true}, []ma.Multiaddr{private}, FarReach{Way: FarMainline, ByCode: true, NeedsPunching: true}},
 	} {
-		c.facts.addrs, c.facts.linkAddrs = c.addrs, c.addrs
+		c.facts.addrs = c.addrs
+		c.facts.linkAddrs = c.addrs
 		if got := judgeFarReach(c.facts); got != c.want {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)
 		}

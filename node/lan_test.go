@@ -26,7 +26,9 @@ func lanPort(t testing.TB) int {
 // onLAN runs a peer that lives on loopback and on the local network of port.
 func onLAN(t testing.TB, port int, c Config, before ...func(*Node)) *Node {
 	t.Helper()
-	c.Listen, c.LANPort, c.NoDHT = loopback(0), port, true
+	c.Listen = loopback(0)
+	c.LANPort = port
+	c.NoDHT = true
 	n, err := New(t.Context(), c)
 	if err != nil {
 		t.Fatal(err)
@@ -58,7 +60,8 @@ func awaitNeighbors(t testing.TB, n *Node, what string, ok func([]Neighbor) bool
 	defer cancel()
 	var last []Neighbor
 	for all := range n.WatchNeighbors(ctx) {
-		if last = all; ok(all) {
+		last = all
+		if ok(all) {
 			return all
 		}
 	}

@@ -10,7 +10,9 @@ import (
 
 func TestMachinesWithOneIdentityFindEachOther(t *testing.T) {
 	t.Parallel()
-	port, dir, copied := lanPort(t), t.TempDir(), t.TempDir()
+	port := lanPort(t)
+	dir := t.TempDir()
+	copied := t.TempDir()
 	a := onLAN(t, port, Config{Dir: dir})
 	key, err := os.ReadFile(filepath.Join(dir, home.IdentityFile))
 	if err == nil {

@@ -129,7 +129,7 @@ func TestMissingIPVersionIsSkipped(t *testing.T) {
 		}
 		var failed *ListenError
 		err := listenAll(list, open, only4, slog.New(slog.DiscardHandler))
-		if got := errors.As(err, &failed); got != (want != "") || got && failed.Addr.String() != want {
+		if got := errors.As(err, &failed); got != (want != "") || (got && failed.Addr.String() != want) {
 			t.Errorf("listenAll(%s) = %v, want an error for %q", addrs, err, want)
 		}
 	}
@@ -159,7 +159,7 @@ func TestAPortTakenInOneFamilyIsNotListenedOn(t *testing.T) {
 	over4 := false
 	for _, a := range n.host.Network().ListenAddresses() {
 		kind, port := netaddr.PortOf(a)
-		over4 = over4 || kind == ma.P_TCP && a[0].Protocol().Code == ma.P_IP4
+		over4 = over4 || (kind == ma.P_TCP && a[0].Protocol().Code == ma.P_IP4)
 		if kind == ma.P_TCP && port == kept {
 			t.Errorf("it listens on %s, whose port another has", a)
 		}

@@ -60,7 +60,8 @@ func TestMainlineStaysOffWhereItMust(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if n.Close(); n.HasMainline() != (name == "") {
+		n.Close()
+		if n.HasMainline() != (name == "") {
 			t.Errorf("with %q, HasMainline = %t", name, n.HasMainline())
 		}
 		if got := n.SettingAgainstMainline(); got != name {

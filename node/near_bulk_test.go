@@ -125,7 +125,8 @@ func TestHandlerOfABulkConnectionEndsWithRun(t *testing.T) {
 }
 
 func testHandlerEndsWithRun(t *testing.T, listen []ma.Multiaddr) {
-	entered, left := make(chan struct{}), make(chan struct{})
+	entered := make(chan struct{})
+	left := make(chan struct{})
 	server, client, stop := startBulkAt(t, listen, HandlerConfig{}, func(_ context.Context, s Stream) error {
 		close(entered)
 		defer close(left)
@@ -146,7 +147,8 @@ func TestBulkConnectionsOfOnePeerAreBounded(t *testing.T) { onEachTransport(t, t
 
 func testBoundOfOnePeer(t *testing.T, listen []ma.Multiaddr) {
 	server, client, _ := startBulkAt(t, listen, HandlerConfig{PerPeer: 2}, echoStream)
-	first, second := openBulk(t, client, server.ID()), openBulk(t, client, server.ID())
+	first := openBulk(t, client, server.ID())
+	second := openBulk(t, client, server.ID())
 	if !answers(first) || !answers(second) {
 		t.Fatal("a connection within the bound is not served")
 	}

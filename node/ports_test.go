@@ -61,7 +61,8 @@ func TestPortsFollowAMachineThatMoves(t *testing.T) {
 	late := time.After(30 * time.Second) // it looks by itself every 40 s
 	select {
 	case m := <-router.closed:
-		if mapping.Outside = 4002; m != mapping {
+		mapping.Outside = 4002
+		if m != mapping {
 			t.Errorf("the port %+v is closed, want %+v", m, mapping)
 		}
 	case <-late:

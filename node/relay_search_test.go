@@ -29,9 +29,11 @@ func TestRelaysAreSearchedLessAndLessOften(t *testing.T) {
 		defer n.Close()
 		day, cancel := context.WithTimeout(t.Context(), 24*time.Hour)
 		defer cancel()
-		searches, begun := 0, time.Now()
+		searches := 0
+		begun := time.Now()
 		for n.relaySearches.awaitNextSearch(day, n) {
-			if searches++; searches == 3 && time.Since(begun) > time.Minute {
+			searches++
+			if searches == 3 && time.Since(begun) > time.Minute {
 				t.Errorf("the third search is only after %s", time.Since(begun))
 			}
 		}

@@ -29,7 +29,8 @@ func TestARelayStopsThoughSomebodySleeps(t *testing.T) {
 		}
 		return h
 	}
-	asleep, caller := plain(libp2p.DisableRelay()), plain(libp2p.EnableRelay())
+	asleep := plain(libp2p.DisableRelay())
+	caller := plain(libp2p.EnableRelay())
 	called := make(chan struct{})
 	asleep.SetStreamHandler(proto.ProtoIDv2Stop, func(s network.Stream) {
 		s.Read(make([]byte, 1)) // it is asked

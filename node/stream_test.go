@@ -14,7 +14,8 @@ func TestHandlerEndsWithRun(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	entered, left := make(chan struct{}), make(chan struct{})
+	entered := make(chan struct{})
+	left := make(chan struct{})
 	server.Handle(echo, HandlerConfig{}, func(ctx context.Context, s network.Stream) error {
 		close(entered)
 		defer close(left)

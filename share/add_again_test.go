@@ -42,10 +42,12 @@ func TestAddOfWhatIsSharedUnchangedWritesAManifestOnly(t *testing.T) {
 	file := filepath.Join(dir, "a")
 	addSettled(t, l, file, file)
 	was := sharedAt(t, l, file)
-	if addTo(t, l, file, AddOptions{}); sharedAt(t, l, file).Key != was.Key || sharedAt(t, l, file).Seq != was.Seq {
+	addTo(t, l, file, AddOptions{})
+	if sharedAt(t, l, file).Key != was.Key || sharedAt(t, l, file).Seq != was.Seq {
 		t.Error("an unchanged file has new records, or a new manifest")
 	}
-	if addTo(t, l, file, AddOptions{Note: "new"}); sharedAt(t, l, file).Seq <= was.Seq {
+	addTo(t, l, file, AddOptions{Note: "new"})
+	if sharedAt(t, l, file).Seq <= was.Seq {
 		t.Error("a new note is not published")
 	}
 	earlier := sharedAt(t, l, file)
@@ -53,7 +55,8 @@ func TestAddOfWhatIsSharedUnchangedWritesAManifestOnly(t *testing.T) {
 	if err := l.catalog.Update(earlier); err != nil {
 		t.Fatal(err)
 	}
-	if addTo(t, l, file, AddOptions{Note: "new"}); sharedAt(t, l, file).Envelope.Sender != l.node.ID() {
+	addTo(t, l, file, AddOptions{Note: "new"})
+	if sharedAt(t, l, file).Envelope.Sender != l.node.ID() {
 		t.Error("the manifest of an earlier identity stays")
 	}
 }
@@ -129,7 +132,8 @@ func TestAddSeesEveryChange(t *testing.T) {
 func TestAddAgainMakesAShareTheNewestOfItsName(t *testing.T) {
 	t.Parallel()
 	l := openLibrary(t, Config{})
-	first, second := filepath.Join(t.TempDir(), "d"), filepath.Join(t.TempDir(), "d")
+	first := filepath.Join(t.TempDir(), "d")
+	second := filepath.Join(t.TempDir(), "d")
 	addKnown(t, l, first, "a")
 	addKnown(t, l, second, "b")
 	s := addTo(t, l, first, AddOptions{})
@@ -179,7 +183,7 @@ func TestEqualTreesLeaveEachOtherAlone(t *testing.T) {
 				t.Errorf("a scan of %s finds changes", dir)
 			}
 		}
-		if after, _ := l.catalog.CountWrites(); err != nil || round > 0 && after != before {
+		if after, _ := l.catalog.CountWrites(); err != nil || (round > 0 && after != before) {
 			t.Errorf("round %d writes %d times, %v", round, after-before, err)
 		}
 	}

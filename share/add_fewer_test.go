@@ -73,7 +73,8 @@ func TestAScanLeavesOutWhatIsForFewer(t *testing.T) {
 	lookAgain(t, friend.lib, public, nil)
 	friend.write(t, "public/saved", []byte("edited"))
 	settle()
-	if _, s = lookAgain(t, friend.lib, public, nil); s.ProblemCount != 0 || s.Files != 6 {
+	_, s = lookAgain(t, friend.lib, public, nil)
+	if s.ProblemCount != 0 || s.Files != 6 {
 		t.Errorf("a scan after it shares %d files, with problems %+v, want 6", s.Files, s.Problems)
 	}
 }
@@ -118,7 +119,8 @@ func TestAScanLeavesOutWhatTookAPlace(t *testing.T) {
 	if sharedAt(t, l, single).ID != before {
 		t.Error("a scan of a single file shares what took its place")
 	}
-	if addTo(t, l, single, AddOptions{Watch: true}); sharedAt(t, l, single).ID == before {
+	addTo(t, l, single, AddOptions{Watch: true})
+	if sharedAt(t, l, single).ID == before {
 		t.Error("who adds it again means what is there")
 	}
 	if _, err := rescanned(t, l, single); err != nil {
@@ -152,7 +154,8 @@ func TestAScanLeavesOutWhatIsArriving(t *testing.T) {
 func TestUpgradePublishesNothingThatWasLeftOut(t *testing.T) {
 	t.Parallel()
 	for name, listed := range map[string][]report.Problem{"named": {{Path: "photo", Key: add.KeyRestricted}}, "beyond the list": nil} {
-		l, dir := openLibrary(t, Config{}), t.TempDir()
+		l := openLibrary(t, Config{})
+		dir := t.TempDir()
 		expect := func(when string, want ...string) {
 			t.Helper()
 			settle()
@@ -165,7 +168,11 @@ func TestUpgradePublishesNothingThatWasLeftOut(t *testing.T) {
 		addTo(t, l, dir, AddOptions{Watch: true})
 		sharetest.MakeFiles(t, dir, "photo")
 		r, _, _ := l.catalog.ByPath(dir) // after an error, Amend fails
-		err := l.catalog.Amend(r.Key, func(r *catalog.Record) { r.Watch.ByPlace, r.Problems, r.ProblemCount = false, listed, 1 })
+		err := l.catalog.Amend(r.Key, func(r *catalog.Record) {
+			r.Watch.ByPlace = false
+			r.Problems = listed
+			r.ProblemCount = 1
+		})
 		if err != nil {
 			t.Fatal(err)
 		}

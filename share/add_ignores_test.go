@@ -33,14 +33,16 @@ func TestIgnoreFileIsReadAgainBeforeAnythingIsPublished(t *testing.T) {
 				switch {
 				case in == dir:
 					save()
-					walks, last = walks+1, 0
+					walks++
+					last = 0
 					if walks <= 2 { // one walk compares, and one publishes
 						if err := begin(file); err != nil {
 							t.Error(err)
 						}
 					}
 				case in == filepath.Join(dir, "z"):
-					if last++; last == 2 {
+					last++
+					if last == 2 {
 						save()
 					}
 				}

@@ -24,7 +24,8 @@ import (
 // new files are recorded in one write to the catalog.
 func TestAddManyIsAddOfEach(t *testing.T) {
 	t.Parallel()
-	l, dir := openLibrary(t, Config{}), t.TempDir()
+	l := openLibrary(t, Config{})
+	dir := t.TempDir()
 	file := func(name string) string {
 		return sharetest.WriteFile(t, dir, name, "what "+name+" says")
 	}
@@ -109,7 +110,8 @@ func TestAddManyAgainAllocatesLessThanTheFirstTime(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("Windows must open each file for its identity, which allocates")
 	}
-	l, dir := openLibrary(t, Config{}), t.TempDir()
+	l := openLibrary(t, Config{})
+	dir := t.TempDir()
 	var paths []string
 	for i := range 300 {
 		paths = append(paths, sharetest.WriteFile(t, dir, fmt.Sprintf("file %d", i), fmt.Sprint(i)))
@@ -125,7 +127,8 @@ func TestAddManyAgainAllocatesLessThanTheFirstTime(t *testing.T) {
 		runtime.ReadMemStats(&after)
 		return after.Mallocs - before.Mallocs
 	}
-	first, again := add(), uint64(0)
+	first := add()
+	again := uint64(0)
 	for before := -1; before != writesOf(t, l); { // until the catalog recognises all files without reading them
 		before = writesOf(t, l)
 		again = add()
@@ -206,7 +209,8 @@ func TestAddManyAgainIsAddOfEach(t *testing.T) {
 					before[path] = r
 				}
 				add := func(path string) AddOutcome {
-					o, warnings := o, []string(nil)
+					o := o
+					warnings := []string(nil)
 					o.Warn = func(line string) { warnings = append(warnings, line) }
 					s, err := l.Add(t.Context(), path, o)
 					return AddOutcome{Share: s, Err: err, Warnings: warnings}
@@ -232,7 +236,9 @@ func TestAddManyAgainIsAddOfEach(t *testing.T) {
 				}
 			}
 			for _, path := range paths {
-				one, each, together := results[0][path], results[1][path], results[2][path]
+				one := results[0][path]
+				each := results[1][path]
+				together := results[2][path]
 				if !reflect.DeepEqual(one, each) {
 					t.Errorf("%s: AddMany returns\n%+v, and Add\n%+v", path, each, one)
 				}

@@ -132,7 +132,8 @@ func TestCancelledAddLeavesNoTrace(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			reports := 0
 			a := addingTo(l, path, func() {
-				if reports++; reports > before {
+				reports++
+				if reports > before {
 					cancel()
 				}
 			})
@@ -266,7 +267,8 @@ func TestAddWhileTheEarlierShareIsRemoved(t *testing.T) {
 	addSettled(t, l, dir, file)
 	known := 0
 	a := addingTo(l, dir, func() {
-		if known++; known == 2 { // the first report is the expected content, the second that the file is known
+		known++
+		if known == 2 { // the first report is the expected content, the second that the file is known
 			if _, err := l.Remove(t.Context(), dir); err != nil {
 				t.Error(err)
 			}

@@ -52,7 +52,8 @@ func TestRefreshSharesWhatWasEdited(t *testing.T) {
 	if want := []string{"a", "b/c", "n"}; !slices.Equal(paths, want) || !s.Scope.Unlisted {
 		t.Errorf("the edited directory lists %q, unlisted %v, want %q", paths, s.Scope.Unlisted, want)
 	}
-	if refresh(dir, false); !sharedAt(t, l, dir).Scope.Unlisted {
+	refresh(dir, false)
+	if !sharedAt(t, l, dir).Scope.Unlisted {
 		t.Error("a second look has widened it")
 	}
 

@@ -102,7 +102,9 @@ func TestEqualTreesHaveOneID(t *testing.T) {
 	if err := os.Chtimes(filepath.Join(two, "z"), time.Unix(1, 0), time.Unix(1, 0)); err != nil {
 		t.Fatal(err)
 	}
-	a, b, c := addTo(t, first, one, AddOptions{}), addTo(t, first, two, AddOptions{}), addTo(t, second, two, AddOptions{})
+	a := addTo(t, first, one, AddOptions{})
+	b := addTo(t, first, two, AddOptions{})
+	c := addTo(t, second, two, AddOptions{})
 	if a.ID != b.ID || b.ID != c.ID {
 		t.Errorf("IDs %s, %s, %s of equal trees", a.ID, b.ID, c.ID)
 	}
@@ -239,7 +241,7 @@ func TestAddRefuses(t *testing.T) {
 	}
 	for _, tt := range tests {
 		s, err := l.Add(t.Context(), tt.path, AddOptions{})
-		if err == nil || tt.want != nil && !errors.Is(err, tt.want) {
+		if err == nil || (tt.want != nil && !errors.Is(err, tt.want)) {
 			t.Errorf("%s: Add = %+v, %v, want %v", tt.what, s, err, tt.want)
 			continue
 		}

@@ -61,7 +61,8 @@ func benchFilm(b *testing.B, size int) (sharer, getter *Library, s report.Share,
 	if err != nil {
 		b.Fatal(err)
 	}
-	if w, err = names.ParseWhat(sharer.Link(s).String()); err != nil {
+	w, err = names.ParseWhat(sharer.Link(s).String())
+	if err != nil {
 		b.Fatal(err)
 	}
 	return sharer, getter, s, w

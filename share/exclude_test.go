@@ -92,7 +92,8 @@ func TestExclusionFollowsSymbolicLinks(t *testing.T) {
 
 func TestExclusionsOfSeveralPaths(t *testing.T) {
 	home, pics := makePictures(t)
-	docs, trip := filepath.Join(home, "docs"), filepath.Join(pics, "trip")
+	docs := filepath.Join(home, "docs")
+	trip := filepath.Join(pics, "trip")
 	got, err := ReadExclusions(t.Context(), []string{"./docs", "*.jpg", "!y.jpg"}, []string{docs, trip}, home)
 	want := Exclusions{HasEntries: true, Patterns: map[string][]string{trip: {"*.jpg", "!y.jpg"}},
 		Effects: []ExclusionEffect{{Whole: []string{docs}, Matches: true}, {Files: 1, Matches: true}, {Files: 1, Matches: true}}}

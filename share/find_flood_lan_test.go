@@ -74,7 +74,7 @@ func TestAFloodOfTheLocalNetworkDecidesNothing(t *testing.T) {
 				break
 			}
 			// On a busy machine, only one honest answer may arrive in time, or none.
-			if tries == 10 || err == nil && id != r.byAnn.ID && id != r.byEve.ID || err != nil && !errors.Is(err, report.ErrRefused) && !errors.Is(err, report.ErrNotFound) {
+			if tries == 10 || (err == nil && id != r.byAnn.ID && id != r.byEve.ID) || (err != nil && !errors.Is(err, report.ErrRefused) && !errors.Is(err, report.ErrNotFound)) {
 				t.Fatalf("Get in a flood = %s, %v, want it ambiguous", id.Short(), err)
 			}
 			if err == nil {

@@ -45,7 +45,8 @@ func TestPairsOfSharesThatMayBeFound(t *testing.T) {
 			t.Errorf("while one of two shares is gone, the announcement of %q ends: %v", p, got)
 		}
 	}
-	if stop = withdrawn(filepath.Join(dir, "final report")); !slices.Contains(stop, all[0].Key().HexString()) {
+	stop = withdrawn(filepath.Join(dir, "final report"))
+	if !slices.Contains(stop, all[0].Key().HexString()) {
 		t.Errorf("%q stays announced", all[0])
 	}
 }

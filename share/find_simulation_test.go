@@ -62,9 +62,13 @@ func vocabulary(rng *rand.Rand, n int) (words []string) {
 //	TESTS=soak go test ./share -run TestSearchRecall -v -timeout 1h
 func TestSearchRecall(t *testing.T) {
 	testset.Long(t, "simulates a network")
-	nodeCount, nameCount, queries := 12, 20, 30
+	nodeCount := 12
+	nameCount := 20
+	queries := 30
 	if testset.Soak() {
-		nodeCount, nameCount, queries = 50, 400, 400
+		nodeCount = 50
+		nameCount = 400
+		queries = 400
 	}
 	const seed = 7
 	dead := nodeCount / 10
@@ -125,7 +129,8 @@ func TestSearchRecall(t *testing.T) {
 				t.Fatalf("%d announcements of node %d still wait", waiting, i)
 			}
 			var err error
-			if waiting, err = n.ProvidesWaiting(t.Context()); err != nil {
+			waiting, err = n.ProvidesWaiting(t.Context())
+			if err != nil {
 				t.Fatal(err)
 			}
 			pause(t)
@@ -167,7 +172,8 @@ func TestSearchRecall(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		begin, firstAt := time.Now(), time.Duration(0)
+		begin := time.Now()
+		firstAt := time.Duration(0)
 		r, err := libs[1].Search(t.Context(), q, SearchOptions{Found: func(Hit) {
 			if firstAt == 0 {
 				firstAt = time.Since(begin)
@@ -180,7 +186,8 @@ func TestSearchRecall(t *testing.T) {
 		if firstAt > 0 {
 			took = append(took, firstAt)
 		}
-		queryExpected, queryGot := 0, 0
+		queryExpected := 0
+		queryGot := 0
 		names := map[names.Name]bool{}
 		for _, h := range r.Hits {
 			names[h.Name] = true
@@ -196,12 +203,14 @@ func TestSearchRecall(t *testing.T) {
 				}
 			}
 		}
-		expected, got = expected+queryExpected, got+queryGot
+		expected += queryExpected
+		got += queryGot
 		perQuery += float64(queryGot) / float64(queryExpected)
 		if !names[target.name] {
 			t.Logf("%q: not %q, and %d of the %d that match; %d of %d peers answered, %q", q, target.name, queryGot, queryExpected, r.Asked, nodeCount-dead, r.Partial)
 		}
-		most, messages = max(most, r.Messages), messages+r.Messages
+		most = max(most, r.Messages)
+		messages += r.Messages
 	}
 	slices.Sort(took)
 	slices.Sort(whole)

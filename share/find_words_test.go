@@ -146,7 +146,8 @@ func TestOthersSharesDoNotHideWhatTheAskerMaySee(t *testing.T) {
 	addTo(t, l, path, AddOptions{Scope: report.Scope{To: sharetest.ID(t, sharetest.Key(t, 7))}})
 	r := sharedAt(t, l, path)
 	for i := range catalog.SearchLooksMax + 100 {
-		r.Key, r.Path = 0, fmt.Sprint(path, i)
+		r.Key = 0
+		r.Path = fmt.Sprint(path, i)
 		if _, err := l.catalog.MakeLive(&r); err != nil {
 			t.Fatal(err)
 		}
@@ -174,7 +175,8 @@ func TestRarestWordsAreAnnounced(t *testing.T) {
 			t.Errorf("word%d, of one share, is not announced, with %d words allowed", i, len(keys))
 		}
 	}
-	if keys, err = l.catalog.SweptWords(100); err != nil || len(keys) != 7 {
+	keys, err = l.catalog.SweptWords(100)
+	if err != nil || len(keys) != 7 {
 		t.Errorf("%d words are announced, %v, want 7: those of the LAN's share are not", len(keys), err)
 	}
 }

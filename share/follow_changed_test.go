@@ -70,7 +70,8 @@ func TestFollowWritesOnlyChangedRecords(t *testing.T) {
 		}
 		records := int64(0)
 		for file, err := range f.bob.lib.catalog.FilesOfShare(mine.Key) {
-			if records++; err != nil || f.bob.lib.files.CheckUnchanged(t.Context(), file) != nil {
+			records++
+			if err != nil || f.bob.lib.files.CheckUnchanged(t.Context(), file) != nil {
 				t.Errorf("%s: the record of %s is outdated (%v)", step.name, file.Path, err)
 			}
 		}

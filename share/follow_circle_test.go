@@ -28,7 +28,8 @@ func startRing(t *testing.T, n, followers int, into string) *ring {
 	r := &ring{t: t}
 	for i := range n {
 		p, _ := startPeer(t, node.Config{})
-		if r.peers = append(r.peers, p); os.MkdirAll(r.path(i, "."), 0o755) != nil {
+		r.peers = append(r.peers, p)
+		if os.MkdirAll(r.path(i, "."), 0o755) != nil {
 			t.Fatal("can't create the directory")
 		}
 	}

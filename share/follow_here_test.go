@@ -188,7 +188,8 @@ func TestFollowRepeatsAChmodThatTakesRights(t *testing.T) {
 	for end := time.Now().Add(time.Minute); f.record.Attrs != s.Attrs && time.Now().Before(end); {
 		f.update(t.Context())
 	}
-	want["opened"], want["given"] = 0o644, 0o600
+	want["opened"] = 0o644
+	want["given"] = 0o600
 	for name, mode := range want {
 		if info, err := os.Stat(filepath.Join(f.to, name)); err != nil || info.Mode().Perm() != mode {
 			t.Errorf("%s has the mode %v (%v), want %v", name, info.Mode(), err, mode)
@@ -207,7 +208,9 @@ func TestFollowRepeatsAChmodInTheFolderOfAnEarlierRelease(t *testing.T) {
 	f.must(os.Chmod(f.from+"/key", 0o644))
 	f.update(t.Context())
 	journal := filepath.Join(f.to, ".p2pshare-old", ".journal")
-	f.record.Attrs, f.record.Mode, f.record.Journal = content.ID{}, 0, catalog.JournalMark{}
+	f.record.Attrs = content.ID{}
+	f.record.Mode = 0
+	f.record.Journal = catalog.JournalMark{}
 	f.must(os.Remove(journal), os.Chmod(f.to+"/key", 0o644))
 
 	for _, mode := range []fs.FileMode{0o640, 0o600} {

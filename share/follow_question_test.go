@@ -126,7 +126,8 @@ func (f *following) updateWithoutQuestion() {
 func TestFollowKeepsAskingUntilTheFilesReturn(t *testing.T) {
 	t.Parallel()
 	f := startFollowing(t)
-	november, december := numberFiles("november", 5), numberFiles("december", 9)
+	november := numberFiles("november", 5)
+	december := numberFiles("december", 9)
 	f.write(f.from, joinTrees(november, tree{"note": "note"}))
 	f.updateWithoutQuestion()
 	f.withdraw("november")
@@ -173,7 +174,8 @@ func TestFollowDoesNotAskAboutAsManyNewFiles(t *testing.T) {
 func TestFollowAcceptsOnlyWhatItHasAskedAbout(t *testing.T) {
 	t.Parallel()
 	f := startFollowing(t)
-	photos, letters := numberFiles("photos", 6), numberFiles("letters", 3)
+	photos := numberFiles("photos", 6)
+	letters := numberFiles("letters", 3)
 	f.write(f.from, joinTrees(photos, letters))
 	f.updateWithoutQuestion()
 	f.forgetArrivals()
@@ -231,7 +233,10 @@ func TestFollowTakesOverTheQuestionOfAnEarlierRelease(t *testing.T) {
 		f.updateWithoutQuestion()
 		f.withdraw("photos")
 		f.write(f.from, numberFiles("new", 5))
-		f.record.Losses, f.record.Unfinished, f.record.Most, f.record.MostAt = catalog.Losses{}, true, 6, time.Now()
+		f.record.Losses = catalog.Losses{}
+		f.record.Unfinished = true
+		f.record.Most = 6
+		f.record.MostAt = time.Now()
 		if err := f.bob.lib.catalog.PutFollowed(&f.record); err != nil {
 			t.Fatal(err)
 		}

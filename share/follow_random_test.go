@@ -78,7 +78,8 @@ func (r *randomEdits) step(t *testing.T) (destroyed []string) {
 		if above != "." {
 			for old, text := range files {
 				if old == above || strings.HasPrefix(old, above+"/") {
-					destroyed, r.touched[old] = append(destroyed, text), true
+					destroyed = append(destroyed, text)
+					r.touched[old] = true
 				}
 			}
 			if err := os.RemoveAll(filepath.Join(r.dir, above)); err != nil {
@@ -89,7 +90,8 @@ func (r *randomEdits) step(t *testing.T) (destroyed []string) {
 	case op < 8:
 		path := pick()
 		if os.Remove(filepath.Join(r.dir, path)) == nil {
-			destroyed, r.touched[path] = append(destroyed, files[path]), true
+			destroyed = append(destroyed, files[path])
+			r.touched[path] = true
 		}
 	default:
 		from, to := pick(), name()
@@ -98,7 +100,8 @@ func (r *randomEdits) step(t *testing.T) (destroyed []string) {
 		}
 		at := filepath.Join(r.dir, to)
 		if os.MkdirAll(filepath.Dir(at), 0o755) == nil && os.Rename(filepath.Join(r.dir, from), at) == nil {
-			r.touched[from], r.touched[to] = true, true
+			r.touched[from] = true
+			r.touched[to] = true
 		}
 	}
 	return destroyed

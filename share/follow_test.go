@@ -93,7 +93,8 @@ func readFollowed(t *testing.T, dir string) tree {
 		rel, _ := filepath.Rel(dir, path)
 		rel = filepath.ToSlash(rel)
 		if old, ok := strings.CutPrefix(rel, disk.OldDir+"/"); ok {
-			if _, rel, ok = strings.Cut(old, "/"); !ok {
+			_, rel, ok = strings.Cut(old, "/")
+			if !ok {
 				return nil // the journal
 			}
 			rel = "old/" + rel
@@ -142,7 +143,8 @@ func TestFollowComparesThreeStates(t *testing.T) {
 
 	f.write(f.from, tree{"a": "a3"}) // the copy beside c.txt is not saved again, and f stays deleted
 	f.update(t.Context())
-	want["a"], want["old/a"] = "a3", "a1a2"
+	want["a"] = "a3"
+	want["old/a"] = "a1a2"
 	f.holds(want)
 
 	if err := os.Remove(f.to + "/c.txt"); err != nil { // the user decides for the publisher's version
@@ -151,7 +153,9 @@ func TestFollowComparesThreeStates(t *testing.T) {
 	f.write(f.from, tree{"new": "new2"})
 	f.update(t.Context())
 	delete(want, beside)
-	want["c.txt"], want["new"], want["old/new"] = "c2", "new2", "new1"
+	want["c.txt"] = "c2"
+	want["new"] = "new2"
+	want["old/new"] = "new1"
 	f.holds(want)
 }
 
@@ -227,7 +231,7 @@ func TestFollowTakesOverAttributes(t *testing.T) {
 	f.write(f.from, tree{"b": "b2"})
 	f.update(t.Context())
 	for name, want := range map[string]fs.FileMode{"run": 0o755 &^ sharetest.Umask(t), "b": 0o600} {
-		if info, err := os.Stat(filepath.Join(f.to, name)); err != nil || runtime.GOOS != "windows" && info.Mode().Perm() != want {
+		if info, err := os.Stat(filepath.Join(f.to, name)); err != nil || (runtime.GOOS != "windows" && info.Mode().Perm() != want) {
 			t.Errorf("%s has the mode %v (%v), want %v", name, info.Mode(), err, want)
 		}
 	}
@@ -257,7 +261,7 @@ func TestFollowAsksThePublisher(t *testing.T) {
 	}
 	record := f.record
 	_, err := f.bob.lib.follower.UpdateDir(t.Context(), &record, 0, nil)
-	if !record.Withdrawn || !record.Heard.Equal(f.record.Heard) || err != nil && !errors.Is(err, ErrNotFound) {
+	if !record.Withdrawn || !record.Heard.Equal(f.record.Heard) || (err != nil && !errors.Is(err, ErrNotFound)) {
 		t.Errorf("after the end of the share: heard at %v, withdrawn %v (%v)", record.Heard, record.Withdrawn, err)
 	}
 }

@@ -21,7 +21,8 @@ import (
 // attrsTree creates a directory whose files have different times and modes, and returns the times.
 func attrsTree(t *testing.T, p *testPeer) (dir string, times map[string]time.Time) {
 	t.Helper()
-	dir, times = filepath.Join(p.dir, "tree"), map[string]time.Time{}
+	dir = filepath.Join(p.dir, "tree")
+	times = map[string]time.Time{}
 	for i, name := range []string{"a.txt", "bin/run", "big.bin", "deep/er/x", "empty.txt", "twin.txt"} {
 		data := sharetest.Bytes(i*100_000, "attrs")
 		if name == "empty.txt" || name == "twin.txt" {

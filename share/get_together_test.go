@@ -46,7 +46,8 @@ func TestAFollowerOfAnEditedFileGoesOn(t *testing.T) {
 			done.Begin(int64(len(data)), o, file, have)
 			transfers := &p.lib.engine.Transfers
 			transfers.Offer(done)
-			what, options := g.Film(), GetOptions{Dir: t.TempDir()}
+			what := g.Film()
+			options := GetOptions{Dir: t.TempDir()}
 			if !test.sources {
 				what.Peers = nil
 			}

@@ -176,7 +176,8 @@ func TestKilledHolderLosesAndLeaksNothing(t *testing.T) {
 				t.Errorf("round %d: Scrub(%s) = %+v, %v", round, id, found, err)
 			}
 		}
-		u, lies := holder.lib.Usage(), treeSize(t, storeDir(holder.lib))
+		u := holder.lib.Usage()
+		lies := treeSize(t, storeDir(holder.lib))
 		if lies > u.Used+u.Overhead {
 			t.Errorf("round %d: %d bytes are there, and %d + %d are counted", round, lies, u.Used, u.Overhead)
 		}

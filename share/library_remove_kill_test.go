@@ -60,7 +60,8 @@ func TestNameIsWithdrawnInTheSameTransaction(t *testing.T) {
 	for what, change := range map[string]func(*catalog.Catalog, catalog.Record) error{
 		"removed": func(c *catalog.Catalog, r catalog.Record) error { return c.Remove(r.Key) },
 		"renamed": func(c *catalog.Catalog, r catalog.Record) error {
-			r.Key, r.Name = 0, "other.pdf"
+			r.Key = 0
+			r.Name = "other.pdf"
 			_, err := c.MakeLive(&r)
 			return err
 		},

@@ -91,7 +91,8 @@ func TestAnotherCopyServesForAnUnseenEdit(t *testing.T) {
 	net := startNetwork(t, 2)
 	sharer, getter := net[1], net[2]
 	data := sharetest.Bytes(5*content.GroupSize, "twice")
-	first, second := sharer.write(t, "a/film", data), sharer.write(t, "b/film", data)
+	first := sharer.write(t, "a/film", data)
+	second := sharer.write(t, "b/film", data)
 	s := sharer.add(t, first, AddOptions{})
 	sharer.add(t, second, AddOptions{})
 	editUnseen(t, sharer.lib, first, first, 2*content.GroupSize)

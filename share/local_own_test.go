@@ -34,7 +34,7 @@ func TestOwnCopyThatChangesGivesNoWrongByte(t *testing.T) {
 				t.Skip(err)
 			}
 			whole := len(took) == len(data)
-			if !bytes.HasPrefix(data, took) || err == nil && !whole || err != nil && (whole || !errors.Is(err, fetch.ErrNotHeld)) {
+			if !bytes.HasPrefix(data, took) || (err == nil && !whole) || (err != nil && (whole || !errors.Is(err, fetch.ErrNotHeld))) {
 				t.Errorf("span = %v after %d bytes, want those of the content or %v", err, len(took), fetch.ErrNotHeld)
 			}
 			if name == "edited" && err == nil {

@@ -15,7 +15,8 @@ import (
 // scan finds no changes.
 func TestAHomeIsMoved(t *testing.T) {
 	t.Parallel()
-	home, dir := filepath.Join(t.TempDir(), "home"), t.TempDir()
+	home := filepath.Join(t.TempDir(), "home")
+	dir := t.TempDir()
 	sharetest.MakeFiles(t, dir, "a", "b/c")
 	settle()
 	open := func() (l *Library, end func()) {
@@ -23,7 +24,8 @@ func TestAHomeIsMoved(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if l, err = Open(n, Config{}); err != nil {
+		l, err = Open(n, Config{})
+		if err != nil {
 			t.Fatal(err)
 		}
 		return l, func() {

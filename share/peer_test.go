@@ -53,7 +53,8 @@ func TestStartTellsWhatIsFetched(t *testing.T) {
 	told := make(chan share.Serving)
 	calls := 0
 	ann, link := sharing(t, share.Config{Serving: func(s share.Serving) {
-		if calls++; calls == 1 {
+		calls++
+		if calls == 1 {
 			panic("a mistake of who embeds this")
 		}
 		told <- s // blocks, while ann continues to serve
@@ -174,7 +175,8 @@ func TestPeerEndsAsAWhole(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			contentDownload, ended := make(chan struct{}), make(chan error, 1)
+			contentDownload := make(chan struct{})
+			ended := make(chan error, 1)
 			begun := sync.OnceFunc(func() { close(contentDownload) })
 			go func() {
 				_, err := p.Download(context.Background(), silent.String(), share.GetOptions{Dir: t.TempDir(),
@@ -187,7 +189,7 @@ func TestPeerEndsAsAWhole(t *testing.T) {
 			if name == "a part's error" {
 				want = broken
 			}
-			if err := p.Wait(); !errors.Is(err, want) || err != nil && want == nil {
+			if err := p.Wait(); !errors.Is(err, want) || (err != nil && want == nil) {
 				t.Errorf("Wait = %v, want %v", err, want)
 			}
 			<-x.closed

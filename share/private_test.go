@@ -102,7 +102,8 @@ func TestPrivateStaysPrivate(t *testing.T) {
 	from := []peer.AddrInfo{owner.AddrInfo()}
 	get := func(o GetOptions) func(*testing.T, report.Share) error {
 		return func(t *testing.T, s report.Share) error {
-			o.Peers, o.Dir = from, public
+			o.Peers = from
+			o.Dir = public
 			_, err := friend.get(t, s.ID.String(), o)
 			return err
 		}

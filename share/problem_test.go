@@ -151,7 +151,8 @@ func TestRescanKeepsWhatCantBeRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	os.Chmod(filepath.Join(dir, "secret"), 0o644)
-	if _, s = lookAgain(t, l, dir, nil); s.ProblemCount != 0 {
+	_, s = lookAgain(t, l, dir, nil)
+	if s.ProblemCount != 0 {
 		t.Errorf("problems %+v remain", s.Problems)
 	}
 }

@@ -70,7 +70,8 @@ func TestKeysOfAShare(t *testing.T) {
 	}
 
 	addTo(t, l, dir, AddOptions{Scope: report.Scope{LANOnly: true}})
-	if k = keysAt(t, l, dir); k.Reach != node.ReachLAN {
+	k = keysAt(t, l, dir)
+	if k.Reach != node.ReachLAN {
 		t.Errorf("a share for the LAN only reaches %v", k.Reach)
 	}
 }

@@ -22,7 +22,9 @@ func TestAClockThatWasAhead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.Envelope, r.Seq, r.Expires = &e, m.Seq, m.Expires
+	r.Envelope = &e
+	r.Seq = m.Seq
+	r.Expires = m.Expires
 	if err := l.catalog.Update(r); err != nil {
 		t.Fatal(err)
 	}

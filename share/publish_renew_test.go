@@ -29,7 +29,10 @@ func TestRenewSignsAgainAtHalfOfTheLife(t *testing.T) {
 	half := time.Now().Add(manifest.Life / 2)
 	old := record("old", func(r *catalog.Record) { r.Expires = half.Add(-time.Hour) })
 	young := record("young", func(r *catalog.Record) { r.Expires = half.Add(time.Hour) })
-	foreign := record("foreign", func(r *catalog.Record) { r.Expires, r.Own = half.Add(-time.Hour), false })
+	foreign := record("foreign", func(r *catalog.Record) {
+		r.Expires = half.Add(-time.Hour)
+		r.Own = false
+	})
 	if err := l.publisher.Renew(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -63,7 +63,8 @@ func TestReceiveSavesUnderCheckedNamesAndReplacesNothing(t *testing.T) {
 func TestReceiveTakesAWeddingOfOneName(t *testing.T) {
 	t.Parallel()
 	p, _ := startPeer(t, node.Config{NoDHT: true})
-	dir, name := t.TempDir(), "image.jpg"
+	dir := t.TempDir()
+	name := "image.jpg"
 	for i := range 300 {
 		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o644); err != nil {
 			t.Fatal(err)

@@ -42,7 +42,8 @@ func TestALookAtTheFilesKeepsWhoMayHaveThem(t *testing.T) {
 			}
 			entered := 0
 			_, err := l.rescan(t.Context(), dir, func(string) {
-				if entered++; entered != row.entered {
+				entered++
+				if entered != row.entered {
 					return
 				}
 				os.Remove(filepath.Join(dir, "passing"))
@@ -60,7 +61,7 @@ func TestALookAtTheFilesKeepsWhoMayHaveThem(t *testing.T) {
 			if _, err := l.rescan(t.Context(), dir, nil); err != nil {
 				t.Error(err)
 			}
-			if r := sharedAt(t, l, dir); !r.Scope.LANOnly || r.ProblemCount == 0 && r.Files != 2 {
+			if r := sharedAt(t, l, dir); !r.Scope.LANOnly || (r.ProblemCount == 0 && r.Files != 2) {
 				t.Errorf("after the next one it is %+v", r.Share)
 			}
 		})

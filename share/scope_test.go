@@ -53,7 +53,7 @@ func TestACopyIsForNobodyElse(t *testing.T) {
 			t.Errorf("%s: Got tells kept %v, shared with %v", name, got.Kept, got.Shared)
 		}
 		keys, err := friend.lib.publisher.KeysOf(r)
-		if err != nil || test.want.To != "" && len(keys.First)+len(keys.Words)+len(keys.Pairs) > 0 {
+		if err != nil || (test.want.To != "" && len(keys.First)+len(keys.Words)+len(keys.Pairs) > 0) {
 			t.Errorf("the friend announces %s: %+v, %v", name, keys, err)
 		}
 		if test.want.To == "" {
@@ -84,7 +84,7 @@ func TestScopeIsInferredWhereNobodyTells(t *testing.T) {
 		owner.write(t, name, []byte(name))
 		s := owner.add(t, filepath.Join(owner.dir, name), AddOptions{Scope: test.scope})
 		got := friend.lib.access.InferScope(t.Context(), report.Manifest{Name: s.Name, ID: s.ID, Publisher: owner.ID()})
-		if (got == nil) != (test.want == nil) || got != nil && *got != *test.want {
+		if (got == nil) != (test.want == nil) || (got != nil && *got != *test.want) {
 			t.Errorf("%s is taken to be for %+v, want %+v", name, got, test.want)
 		}
 	}

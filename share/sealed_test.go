@@ -37,7 +37,8 @@ func sealFilm(t *testing.T, plain []byte) (seal.Head, []byte) {
 
 // startSealed downloads and decrypts the file data with this ID from the given peers.
 func (p *testPeer) startSealed(ctx context.Context, h seal.Head, data content.ID, o GetOptions, from ...peer.AddrInfo) <-chan running {
-	o.Dir, o.Peers = p.dir, from
+	o.Dir = p.dir
+	o.Peers = from
 	item := download.Item{Name: h.Name, Kind: h.Kind, Size: h.Size, ID: h.ID, Sealed: &download.SealedItem{Data: data, Head: h}}
 	c := make(chan running, 1)
 	go func() {
@@ -173,7 +174,9 @@ func TestSealedFileThatIsNotWhatItsOwnerSays(t *testing.T) {
 	getter, _ := startPeer(t, node.Config{})
 	h, data := sealFilm(t, sharetest.Bytes(3<<20, "film"))
 	g := peertest.StartGate(t, data, peertest.OpenGate)
-	otherID, otherKey, otherSize := h, h, h
+	otherID := h
+	otherKey := h
+	otherSize := h
 	otherID.ID[0] ^= 1
 	otherKey.Key = seal.NewKey()
 	otherSize.Size += 1 << 20

@@ -59,8 +59,11 @@ func pagesOf(t *testing.T, l *Library, from access.Asker) (names []names.Name, s
 		if err != nil {
 			t.Fatal(err)
 		}
-		names, sizes, totals = append(names, page...), append(sizes, len(page)), append(totals, end.Total)
-		if after = end.Next; after == "" {
+		names = append(names, page...)
+		sizes = append(sizes, len(page))
+		totals = append(totals, end.Total)
+		after = end.Next
+		if after == "" {
 			return names, sizes, totals
 		}
 	}
@@ -97,7 +100,8 @@ func TestListHasWhatTheAskerMaySeeNewestFirst(t *testing.T) {
 	t.Parallel()
 	l := openUnsynced(t)
 	dir := t.TempDir()
-	ann, bob := sharetest.ID(t, sharetest.Key(t, 1)), sharetest.ID(t, sharetest.Key(t, 2))
+	ann := sharetest.ID(t, sharetest.Key(t, 1))
+	bob := sharetest.ID(t, sharetest.Key(t, 2))
 	add := func(name string, s report.Scope) string {
 		path := sharetest.WriteFile(t, dir, name, name)
 		addTo(t, l, path, AddOptions{Scope: s})

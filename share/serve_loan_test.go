@@ -24,7 +24,10 @@ func TestReplacedVersionIsLentToItsReaders(t *testing.T) {
 		t.Cleanup(func() { p.Close() })
 		return p
 	}
-	ann, bob, eve, dir := start(), start(), start(), t.TempDir()
+	ann := start()
+	bob := start()
+	eve := start()
+	dir := t.TempDir()
 	publish := func(files map[string][]byte) {
 		for name, data := range files {
 			sharetest.WriteBelow(t, filepath.Join(dir, name), data)

@@ -20,7 +20,8 @@ import (
 func TestARestrictionHoldsAtOnce(t *testing.T) {
 	t.Parallel()
 	l := openLibrary(t, Config{})
-	bob, carol := access.Asker{ID: peertest.NewPublisher(t).ID, Via: node.ViaLAN}, access.Asker{ID: peertest.NewPublisher(t).ID, Via: node.ViaLAN}
+	bob := access.Asker{ID: peertest.NewPublisher(t).ID, Via: node.ViaLAN}
+	carol := access.Asker{ID: peertest.NewPublisher(t).ID, Via: node.ViaLAN}
 	path := sharetest.WriteFile(t, t.TempDir(), "letter", "dear all")
 	s := addTo(t, l, path, AddOptions{})
 	contentDownload := l.asks(t, carol.ID)
@@ -62,7 +63,8 @@ func TestARestrictionHoldsAtOnce(t *testing.T) {
 func TestAnOfferThatEndsHoldsAtOnce(t *testing.T) {
 	t.Parallel()
 	l := openLibrary(t, Config{})
-	bob, carol := access.Asker{ID: peertest.NewPublisher(t).ID, Via: node.ViaLAN}, peertest.NewPublisher(t).ID
+	bob := access.Asker{ID: peertest.NewPublisher(t).ID, Via: node.ViaLAN}
+	carol := peertest.NewPublisher(t).ID
 	path := sharetest.WriteFile(t, t.TempDir(), "letter", "dear bob")
 	s := addTo(t, l, path, AddOptions{Scope: report.Scope{To: carol}})
 	o, err := l.Send(t.Context(), SendOptions{Paths: []string{path}, To: bob.ID})

@@ -52,7 +52,8 @@ func mountSilent(t *testing.T, dir string) (end func()) {
 func TestASilentDiskKeepsNobodyBack(t *testing.T) {
 	t.Parallel() // it mostly waits
 	l := openLibrary(t, Config{})
-	far, near := sharetest.MountSmall(t, "1"), t.TempDir()
+	far := sharetest.MountSmall(t, "1")
+	near := t.TempDir()
 	sharetest.MakeFiles(t, far, "a", "b")
 	sharetest.MakeFiles(t, near, "known")
 	gone := sharetest.WriteFile(t, far, "film", "far away")

@@ -101,7 +101,8 @@ func (d *modelDevice) must(err error) {
 }
 
 func (d *modelDevice) start() {
-	d.isDaemon, d.showsUI = d.rng.IntN(3) == 0, false
+	d.isDaemon = d.rng.IntN(3) == 0
+	d.showsUI = false
 	d.did("start in the network %q, as a daemon: %v", d.network, d.isDaemon)
 	n, err := node.New(d.Context(), node.Config{Dir: d.home, Offline: true, NoMulticast: true, NetworkKey: d.keys[d.network]})
 	d.must(err)
@@ -160,7 +161,8 @@ func (d *modelDevice) add() {
 		p.isOver = true
 		_, err := d.lib.EndPinShare(d.Context(), old.path) // a path has one promise here; the household has several
 		d.must(err)
-		p, *old = old, promise{name: old.name, path: old.path, id: old.id, network: d.network}
+		p = old
+		*old = promise{name: old.name, path: old.path, id: old.id, network: d.network}
 	}
 	p.scope = chooseOne(d.rng, Scope{}, Scope{}, Scope{}, Scope{LANOnly: true}, Scope{Unlisted: true}, Scope{To: d.contact})
 	p.until = chooseOne(d.rng, time.Time{}, time.Time{}, time.Now().Add(3*time.Minute).Round(0))
@@ -183,7 +185,8 @@ func (d *modelDevice) get() {
 	source, err := d.lib.Add(d.Context(), p.path, AddOptions{})
 	d.must(err)
 	if !d.isDaemon {
-		p.command, p.isPassedOn = d.begin("get"), true
+		p.command = d.begin("get")
+		p.isPassedOn = true
 	}
 	p.isJustGot = !p.isPassedOn
 	d.did("get %s, command %q", p.name, p.command)
@@ -204,7 +207,8 @@ func (d *modelDevice) pin() {
 
 func (d *modelDevice) send() {
 	p := d.newFile()
-	p.isOver, p.offerEnds = true, time.Now().Add(3*time.Minute)
+	p.isOver = true
+	p.offerEnds = time.Now().Add(3 * time.Minute)
 	d.did("send %s", p.name)
 	_, err := d.lib.Send(d.Context(), SendOptions{Paths: []string{p.path}, To: d.contact, Expire: time.Until(p.offerEnds)})
 	d.must(err)
@@ -280,7 +284,8 @@ func (d *modelDevice) checkEverybody() {
 		{"a relative", d.stranger, node.ViaDirect, "family"},
 	} {
 		asker := d.lib.access.NeighborAsker(who.id)
-		asker.Via, asker.IsOutsider = who.via, d.network != "" && who.network != d.network
+		asker.Via = who.via
+		asker.IsOutsider = d.network != "" && who.network != d.network
 		for _, p := range d.promises {
 			d.checkAnswers(who.name, asker, p)
 		}
@@ -290,8 +295,8 @@ func (d *modelDevice) checkEverybody() {
 
 func (d *modelDevice) checkAnswers(who string, asker access.Asker, p *promise) {
 	near, far := d.reach(p)
-	isInReach := far || near && asker.Via == node.ViaLAN
-	isMeant := p.scope.To == asker.ID || p.scope.To == "" && !asker.IsOutsider
+	isInReach := far || (near && asker.Via == node.ViaLAN)
+	isMeant := p.scope.To == asker.ID || (p.scope.To == "" && !asker.IsOutsider)
 	mayGet := isInReach && isMeant
 	mayFind := mayGet && !p.scope.Unlisted && !p.isJustGot
 	isOffered := asker.ID == d.contact && time.Now().Before(p.offerEnds)

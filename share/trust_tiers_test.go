@@ -43,7 +43,8 @@ func startRivals(t *testing.T, where string) *rivals {
 		c.Bootstrap = []peer.AddrInfo{helper.AddrInfo()}
 	case "lan":
 		r.port = peertest.LANPort(t)
-		c.NoDHT, c.LANPort = true, r.port
+		c.NoDHT = true
+		c.LANPort = r.port
 	default:
 		c.NoDHT = true
 	}
@@ -93,8 +94,11 @@ func (p *testPeer) waitNeighbors(t *testing.T, count int) {
 
 func (r *rivals) get(t *testing.T, what string, o GetOptions) (content.ID, error) {
 	t.Helper()
-	r.notes, r.tried = nil, nil
-	o.Dir, o.NoServe, o.Peers = t.TempDir(), true, r.peers
+	r.notes = nil
+	r.tried = nil
+	o.Dir = t.TempDir()
+	o.NoServe = true
+	o.Peers = r.peers
 	o.Note = func(s string) { r.notes = append(r.notes, s) }
 	if o.Tried == nil {
 		o.Tried = func(e report.Tried) { r.tried = append(r.tried, e) }
@@ -231,7 +235,8 @@ func TestRivalsAreNeverPickedSilently(t *testing.T) {
 			r.mustGet(t, "@office/report.pdf", GetOptions{Strict: true}, r.byAnn)
 			r.mustFail(t, "@office/other.pdf", GetOptions{Any: true}, report.ErrNotFound)
 			r.mustGet(t, "report.pdf", GetOptions{AcceptChange: true}, r.byAnn)
-			r.groups, r.groupErr = nil, errors.New("no quorum")
+			r.groups = nil
+			r.groupErr = errors.New("no quorum")
 			r.mustFail(t, "report.pdf", GetOptions{}, r.groupErr) // the choice was removed
 			r.groupErr = nil
 			r.mustGet(t, "report.pdf", GetOptions{}, r.byAnn)

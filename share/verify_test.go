@@ -54,7 +54,8 @@ func TestVerifyFindsWhatTimesHide(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if record.Identity, err = disk.Identify(path); err != nil {
+	record.Identity, err = disk.Identify(path)
+	if err != nil {
 		t.Fatal(err)
 	}
 	if err := holder.lib.catalog.UpdateFile(catalog.File{FileRecord: record, Path: path, Share: f.Key}); err != nil {

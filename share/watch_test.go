@@ -69,7 +69,8 @@ func (w *watching) becomes(path string, o AddOptions) (now report.Share, hashed,
 			for {
 				select {
 				case c := <-w.changes:
-					hashed, moved = hashed+c.Hashed, moved+c.Moved
+					hashed += c.Hashed
+					moved += c.Moved
 				default:
 					return is[0], hashed, moved
 				}
@@ -80,7 +81,8 @@ func (w *watching) becomes(path string, o AddOptions) (now report.Share, hashed,
 			if c.Err != nil {
 				w.t.Logf("meanwhile: %v", c.Err)
 			}
-			hashed, moved = hashed+c.Hashed, moved+c.Moved
+			hashed += c.Hashed
+			moved += c.Moved
 		case <-deadline:
 			w.t.Fatalf("%s is shared as %v (%v), want %v", path, is, err, want.ID)
 		}
@@ -347,7 +349,8 @@ func TestRescanDoesNotBringBackWhatWasRemoved(t *testing.T) {
 		sharetest.WriteFile(t, dir, "b", "two")
 		entered := 0
 		_, err := l.rescan(t.Context(), dir, func(string) {
-			if entered++; entered != step+1 {
+			entered++
+			if entered != step+1 {
 				return
 			}
 			if _, err := l.Remove(t.Context(), dir); err != nil {
@@ -408,7 +411,8 @@ func TestInodesGoWithTheirShare(t *testing.T) {
 		{func() { addTo(t, l, dir, AddOptions{}) }, 0},
 		{func() { addTo(t, l, dir, AddOptions{Watch: true}); l.Remove(t.Context(), dir) }, 0},
 	} {
-		if step.do(); runtime.GOOS != "windows" && count() != step.want {
+		step.do()
+		if runtime.GOOS != "windows" && count() != step.want {
 			t.Errorf("%d records of the inode, want %d", count(), step.want)
 		}
 	}

@@ -93,7 +93,8 @@ func TestFieldsStay(t *testing.T) {
 		always := map[string]bool{"event": true}
 		for _, name := range words[1:] {
 			name, required := strings.CutSuffix(name, "!")
-			if always[name] = required; schema.Properties[name] == nil {
+			always[name] = required
+			if schema.Properties[name] == nil {
 				t.Errorf("%s has no field %q any more", words[0], name)
 			}
 		}

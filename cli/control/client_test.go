@@ -88,12 +88,15 @@ func TestAddedInIsTheDecodedEvent(t *testing.T) {
 	file := Added{Name: "a", Kind: share.KindFile, Size: 1, Files: 1, Link: "p2pshare:a", Reach: share.LinkNetwork, Announced: share.AnnouncedNone, Path: "/a"}
 	named := func(name string) *Added {
 		a := file
-		a.Name, a.Path = share.Name(name), "/"+name
+		a.Name = share.Name(name)
+		a.Path = "/" + name
 		return &a
 	}
-	restricted, partial := file, file
+	restricted := file
+	partial := file
 	restricted.Scope.LANOnly = true
-	partial.Count, partial.First = 1, []share.Problem{{Path: "x"}}
+	partial.Count = 1
+	partial.First = []share.Problem{{Path: "x"}}
 	for _, tt := range []struct {
 		added *Added
 		err   *fault.Error
@@ -219,7 +222,8 @@ type failingWriter struct{ err error }
 func (w failingWriter) Write([]byte) (int, error) { return 0, w.err }
 
 func TestCancelEndsThePeersWork(t *testing.T) {
-	begun, ended := make(chan struct{}), make(chan struct{})
+	begun := make(chan struct{})
+	ended := make(chan struct{})
 	home, _ := startFake(t, func(w http.ResponseWriter, r *http.Request) {
 		api.Decode[jobs.GetRequest](w, r)
 		close(begun)
@@ -275,7 +279,8 @@ func TestListing(t *testing.T) {
 	var names []string
 	var last error
 	for l, err := range connectFake(t, home).Shares(t.Context()) {
-		names, last = append(names, l.Name), err
+		names = append(names, l.Name)
+		last = err
 	}
 	if got := strings.Join(names, ","); got != "a,b," {
 		t.Errorf("listed %q, want a,b and the error", got)

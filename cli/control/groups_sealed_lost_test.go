@@ -159,7 +159,8 @@ func TestFormerGroupKeepsNoSealedFiles(t *testing.T) {
 	o := startOffice(t)
 	_, owner := newOwner(t)
 	must(0, o.ann.sealed.SetOwner(*owner))(t)
-	ctx, eve := t.Context(), o.client[o.eve]
+	ctx := t.Context()
+	eve := o.client[o.eve]
 	must(eve.ChangeGroup(ctx, "create", groups.GroupRequest{Group: "club"}))(t)
 	token := must(eve.ChangeGroup(ctx, "invite", groups.GroupRequest{Group: "club", Role: "reader"}))(t).Token
 	must(o.client[o.ann].ChangeGroup(ctx, "join", groups.GroupRequest{Token: token}))(t)
@@ -196,7 +197,8 @@ func TestSealedFileDoesNotHideOrdinaryOneFromFollower(t *testing.T) {
 	t.Parallel()
 	o := startOffice(t)
 	_, owner := newOwner(t)
-	ctx, nothing := t.Context(), func(api.Event) {}
+	ctx := t.Context()
+	nothing := func(api.Event) {}
 	dan := startPeer(t, node.Config{NoMulticast: true}, true)
 	_, pin := o.writePlan(t, o.ann, owner)
 	must(pin(false, []peer.ID{dan.node.ID()}, nothing))(t)

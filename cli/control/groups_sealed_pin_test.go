@@ -40,7 +40,8 @@ func TestSealedPinWithTooFewMembers(t *testing.T) {
 	if fault.Of(err).Code != fault.NoSpace || !begun {
 		t.Errorf("wait for three copies: %v; the event sealed was sent: %t", err, begun)
 	}
-	if must(o.client[o.ann].Collect(t.Context(), CollectRequest{}))(t); len(staged(t, o.ann)) > 0 {
+	must(o.client[o.ann].Collect(t.Context(), CollectRequest{}))(t)
+	if len(staged(t, o.ann)) > 0 {
 		t.Error("gc keeps sealed files that all members have")
 	}
 

@@ -42,9 +42,11 @@ func startOffice(t *testing.T) *office {
 		*p = startPeer(t, node.Config{NoMulticast: true}, true)
 		c := connect(t, (*p).home)
 		o.client[*p] = c
-		op, req := "create", groups.GroupRequest{Group: "office"}
+		op := "create"
+		req := groups.GroupRequest{Group: "office"}
 		if token != "" {
-			op, req = "join", groups.GroupRequest{Token: token}
+			op = "join"
+			req = groups.GroupRequest{Token: token}
 		}
 		must(c.ChangeGroup(t.Context(), op, req))(t)
 		token = must(o.client[o.ann].ChangeGroup(t.Context(), "invite", groups.GroupRequest{Group: "office"}))(t).Token
@@ -159,7 +161,7 @@ func TestSealedPinIsReadByItsReaders(t *testing.T) {
 
 	for p, reads := range map[*running]bool{o.ann: true, o.bob: true, o.eve: false} {
 		for _, line := range listed(t, "pins", o.client[p].Pins(ctx, nil)) {
-			if !sealed.IsSealed(line.Name) || (line.Sealed != nil) != reads || reads && line.Sealed.Name != "taxes" {
+			if !sealed.IsSealed(line.Name) || (line.Sealed != nil) != reads || (reads && line.Sealed.Name != "taxes") {
 				t.Errorf("a pin is listed as %+v, %+v", line, line.Sealed)
 			}
 		}
@@ -376,7 +378,9 @@ func (o *office) writeForged(t *testing.T, pin, inside share.Name, r seal.Recove
 	must(0, os.Mkdir(dir, 0o700))(t)
 	var keys, data bytes.Buffer
 	h := must(seal.WriteFile(&data, 6, strings.NewReader("forged")))(t)
-	h.Name, h.Made, h.Readers = inside, time.Now(), []peer.ID{o.eve.node.ID()}
+	h.Name = inside
+	h.Made = time.Now()
+	h.Readers = []peer.ID{o.eve.node.ID()}
 	ann := must(seal.RecipientOf(o.ann.node.ID()))(t)
 	must(0, h.Seal(&keys, seal.Key{1}, []seal.Recipient{ann, r.Recipient()}))(t)
 	must(0, os.WriteFile(filepath.Join(dir, "keys"), keys.Bytes(), 0o600))(t)

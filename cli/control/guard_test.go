@@ -30,7 +30,8 @@ func TestGuardOnTCP(t *testing.T) {
 		t.Fatal(err)
 	}
 	port := l.Addr().(*net.TCPAddr).Port
-	self, local := fmt.Sprintf("127.0.0.1:%d", port), fmt.Sprintf("localhost:%d", port)
+	self := fmt.Sprintf("127.0.0.1:%d", port)
+	local := fmt.Sprintf("localhost:%d", port)
 	inside := new(access.Sessions)
 	cookieValue, key := inside.LogIn("", time.Now())
 	server := &httptest.Server{Listener: l, Config: &http.Server{Handler: access.GuardTCP(l, nil, token, "p2pshare-test", inside,
@@ -46,7 +47,9 @@ func TestGuardOnTCP(t *testing.T) {
 	const auth = "Authorization: Bearer " + token
 	const isJSON = "Content-Type: application/json"
 	const isBytes = "Content-Type: application/octet-stream"
-	cookie, session, own := "Cookie: other=1; p2pshare-test="+cookieValue, "Authorization: Session "+key, "Origin: http://"+self
+	cookie := "Cookie: other=1; p2pshare-test=" + cookieValue
+	session := "Authorization: Session " + key
+	own := "Origin: http://" + self
 	const script = "/ui/app.js"
 	const site = "Sec-Fetch-Site: "
 	navigate := []string{"Sec-Fetch-Mode: navigate", "Sec-Fetch-Dest: document"}
@@ -189,7 +192,8 @@ func TestPassOpensOnlyItsFile(t *testing.T) {
 	_, key := inside.LogIn("", time.Now())
 	g := access.GuardTCP(listeningAt{netip.MustParseAddrPort("127.0.0.1:4711")}, []string{"nas"}, "x", "", inside,
 		http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
-	content, file := "pass="+computePass(key, "b3:00ff"), "pass="+computePass(key, "file:/a")
+	content := "pass=" + computePass(key, "b3:00ff")
+	file := "pass=" + computePass(key, "file:/a")
 	for request, want := range map[string]int{
 		"GET /b3/00ff?" + content:                      200,
 		"HEAD /b3/00ff/x/y.txt?" + content:             200,
@@ -208,7 +212,8 @@ func TestPassOpensOnlyItsFile(t *testing.T) {
 	} {
 		method, path, _ := strings.Cut(request, " ")
 		w := httptest.NewRecorder()
-		if g.ServeHTTP(w, httptest.NewRequest(method, "http://nas:4711"+path, nil)); w.Code != want {
+		g.ServeHTTP(w, httptest.NewRequest(method, "http://nas:4711"+path, nil))
+		if w.Code != want {
 			t.Errorf("%s = %d, want %d", request, w.Code, want)
 		}
 	}

@@ -106,7 +106,8 @@ func TestOpenMetrics(t *testing.T) {
 // statusFrom returns the status with which h answers a GET request from another machine or from this one.
 func statusFrom(h http.Handler, from, path, host string, headers []string) int {
 	r := httptest.NewRequest("GET", path, nil)
-	r.Host, r.RemoteAddr = host, from
+	r.Host = host
+	r.RemoteAddr = from
 	for _, header := range headers {
 		name, value, _ := strings.Cut(header, ": ")
 		r.Header.Set(name, value)

@@ -21,7 +21,8 @@ func TestCancelWhilePausedLeavesNothing(t *testing.T) {
 	bob := startRunning(t)
 	ann := startRunning(t, bob)
 	film := bob.add(t, "film.mp4", seeded(9*content.GroupSize, "film"))
-	client, dir := connect(t, ann.home), t.TempDir()
+	client := connect(t, ann.home)
+	dir := t.TempDir()
 	rate := int64(content.GroupSize)
 	must(client.Limits(t.Context(), LimitsRequest{MaxDown: &rate}))(t)
 	accepted := must(client.GetDetached(t.Context(), jobs.GetRequest{What: film.ID.String(), Dir: dir}))(t)
@@ -56,7 +57,8 @@ func TestCancelledGetTellsWhatStays(t *testing.T) {
 	rate := int64(content.GroupSize)
 	must(client.Limits(t.Context(), LimitsRequest{MaxDown: &rate}))(t)
 	for _, remove := range []bool{false, true} {
-		dir, ended := t.TempDir(), make(chan error, 1)
+		dir := t.TempDir()
+		ended := make(chan error, 1)
 		go func() {
 			_, err := client.Get(t.Context(), jobs.GetRequest{What: film.ID.String(), Dir: dir}, nil, func(api.Event) {})
 			ended <- err

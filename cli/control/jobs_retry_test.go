@@ -49,8 +49,10 @@ func TestFailedTransferIsTakenUpAgain(t *testing.T) {
 	bob := startRunning(t)
 	ann := startRunning(t, bob)
 	bob.add(t, "talk.mp4", seeded(2*content.GroupSize, "talk"))
-	client, dir := connect(t, ann.home), t.TempDir()
-	path, beside := filepath.Join(dir, "talk.mp4"), filepath.Join(dir, "talk (2).mp4")
+	client := connect(t, ann.home)
+	dir := t.TempDir()
+	path := filepath.Join(dir, "talk.mp4")
+	beside := filepath.Join(dir, "talk (2).mp4")
 	if err := os.WriteFile(path, []byte("another talk"), 0o600); err != nil {
 		t.Fatal(err)
 	}

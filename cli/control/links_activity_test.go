@@ -87,7 +87,8 @@ func TestThumbnailDoesNotUseUpALink(t *testing.T) {
 }
 
 func TestIncompleteArchiveIsCounted(t *testing.T) {
-	p, dir := startRunning(t), t.TempDir()
+	p := startRunning(t)
+	dir := t.TempDir()
 	for _, name := range []string{"a", "b", "c"} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(name), 0o644); err != nil {
 			t.Fatal(err)

@@ -148,7 +148,8 @@ func TestGuestWhoHasUploadedBeforeARestartKeepsTheUse(t *testing.T) {
 func TestRemoveTakesOnlyThatFileOutOfAnOffer(t *testing.T) {
 	t.Parallel()
 	ann := startRunning(t)
-	bob, dir := startRunning(t), t.TempDir()
+	bob := startRunning(t)
+	dir := t.TempDir()
 	writeOwnName(t, dir, "mistake")
 	writeOwnName(t, dir, "letter")
 	mistake, letter := filepath.Join(dir, "mistake"), filepath.Join(dir, "letter")

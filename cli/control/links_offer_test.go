@@ -25,9 +25,12 @@ import (
 // address and the value that last has at that time.
 func offeredLink(t *testing.T, p *running, o links.OfferLink) (b *browser, last *atomic.Bool, taken chan string) {
 	t.Helper()
-	taken, last = make(chan string, 8), new(atomic.Bool)
+	taken = make(chan string, 8)
+	last = new(atomic.Bool)
 	offer := must(p.lib.Send(t.Context(), share.SendOptions{Text: "the link does not show this", Receivers: 8}))(t)
-	o.Offer, o.Address, o.Expires = offer.ID, "127.0.0.1", time.Now().Add(time.Hour)
+	o.Offer = offer.ID
+	o.Address = "127.0.0.1"
+	o.Expires = time.Now().Add(time.Hour)
 	o.Taken = func(from netip.Addr) { taken <- fmt.Sprint(from, " ", last.Load()) }
 	l, err := p.server.links.OpenOfferLink(o)
 	if err != nil {
@@ -59,8 +62,10 @@ func offeredLink(t *testing.T, p *running, o links.OfferLink) (b *browser, last 
 // interrupted ones.
 func TestOfferLinkTellsWhoHasTakenAll(t *testing.T) {
 	p := startRunning(t)
-	film, empty := seeded(8<<20, "film"), []byte{}
-	a, e := p.add(t, "fi<l>m.mkv", film), p.add(t, "empty.txt", empty)
+	film := seeded(8<<20, "film")
+	empty := []byte{}
+	a := p.add(t, "fi<l>m.mkv", film)
+	e := p.add(t, "empty.txt", empty)
 	items := []share.Meant{share.NewMeant(a.Name, a.ID, a.Kind, a.Size), share.NewMeant(e.Name, e.ID, e.Kind, e.Size)}
 	b, last, taken := offeredLink(t, p, links.OfferLink{Items: items, Text: "for <you>\nboth"})
 

@@ -42,7 +42,8 @@ func TestOffersOpenOnAWebPage(t *testing.T) {
 	var warnings []string
 	send := func(req offers.SendRequest) *offers.Offered {
 		t.Helper()
-		req.Text, warnings = "hello", nil
+		req.Text = "hello"
+		warnings = nil
 		o, err := client.SendDetached(t.Context(), req, func(e api.Event) {
 			if w, ok := e.(*api.Warning); ok {
 				warnings = append(warnings, w.Message)
@@ -66,7 +67,8 @@ func TestOffersOpenOnAWebPage(t *testing.T) {
 	if len(warnings) != 1 || !strings.Contains(warnings[0], "works only on this network") {
 		t.Errorf("the warnings are %q, want one that this peer is on loopback only", warnings)
 	}
-	if send(offers.SendRequest{WebPage: "http://nas.local/"}); len(warnings) > 0 {
+	send(offers.SendRequest{WebPage: "http://nas.local/"})
+	if len(warnings) > 0 {
 		t.Errorf("with a page on the local network the warnings are %q", warnings)
 	}
 	receive := func() error {
@@ -139,7 +141,8 @@ func TestWebPageOfTheSettings(t *testing.T) {
 		t.Errorf("the link is read as %+v, %v", w, err)
 	}
 	private := AddRequest{Path: path, Scope: share.Scope{To: ann.node.ID()}}
-	if added, err = client.Add(t.Context(), private, func(api.Event) {}); err != nil || added.WebLink != "" {
+	added, err = client.Add(t.Context(), private, func(api.Event) {})
+	if err != nil || added.WebLink != "" {
 		t.Errorf("add for one peer: %+v, %v, want no link", added, err)
 	}
 }

@@ -66,7 +66,9 @@ func sendByLink(t *testing.T, p *running, size int, text string) (o *offers.Offe
 	if err := os.WriteFile(path, make([]byte, size), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	client, made, ended := connect(t, p.home), make(chan *offers.Offered, 8), make(chan struct{})
+	client := connect(t, p.home)
+	made := make(chan *offers.Offered, 8)
+	ended := make(chan struct{})
 	notes = make(chan string, 64)
 	go func() {
 		defer close(ended)

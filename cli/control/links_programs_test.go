@@ -42,7 +42,8 @@ func (b *browser) checkAsProgram(password string, requests ...programRequest) {
 
 func writeAlbum(t *testing.T, in string) (dir string) {
 	dir = filepath.Join(in, "album")
-	file, taken := filepath.Join(dir, "day", "ä.txt"), time.Date(2024, 3, 3, 10, 0, 0, 0, time.UTC)
+	file := filepath.Join(dir, "day", "ä.txt")
+	taken := time.Date(2024, 3, 3, 10, 0, 0, 0, time.UTC)
 	for _, err := range []error{os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte("0123456789"), 0o644), os.Chtimes(file, taken, taken)} {
 		if err != nil {
 			t.Fatal(err)
@@ -54,7 +55,9 @@ func writeAlbum(t *testing.T, in string) (dir string) {
 func TestLinkTakesItsSecretAsAPassword(t *testing.T) {
 	t.Parallel()
 	p := startRunning(t)
-	other, album, into := p.add(t, "other.txt", []byte("not for them")), writeAlbum(t, p.dir), t.TempDir()
+	other := p.add(t, "other.txt", []byte("not for them"))
+	album := writeAlbum(t, p.dir)
+	into := t.TempDir()
 	l, _, _ := startLink(t, p, links.ServeLinkRequest{What: album, Path: album, Receive: into, ReceiveBytes: 5})
 	b := newBrowser(t, l)
 	_, token, _ := strings.Cut(l.URL, "#")
@@ -127,7 +130,8 @@ func TestProgramUsesAnOfferOnce(t *testing.T) {
 
 func TestRequestTakesItsCodeAsAPassword(t *testing.T) {
 	t.Parallel()
-	p, into := startForBrowsers(t), t.TempDir()
+	p := startForBrowsers(t)
+	into := t.TempDir()
 	ask := jobs.ReceiveRequest{Dir: into, AskRequest: jobs.AskRequest{Ask: true, Max: 5, Address: "127.0.0.1"}}
 	received, err := connect(t, p.home).Receive(t.Context(), ask, nil, func(e api.Event) {
 		made, ok := e.(*offers.Offered)

@@ -75,7 +75,8 @@ func (b *browser) do(method, path, kind string, body io.Reader, headers ...strin
 		r.Header.Set("Origin", b.base)
 	}
 	for i := 0; i < len(headers); i += 2 {
-		if r.Header.Set(headers[i], headers[i+1]); headers[i] == "Host" {
+		r.Header.Set(headers[i], headers[i+1])
+		if headers[i] == "Host" {
 			r.Host = headers[i+1]
 		}
 	}
@@ -221,7 +222,8 @@ func TestLinkReceivesUnderItsLimits(t *testing.T) {
 // Shares that the user has created since then stay.
 func TestWhatWasSharedForALinkEndsAfterACrash(t *testing.T) {
 	p := startRunning(t)
-	forLink, since := filepath.Join(p.dir, "for the link.txt"), filepath.Join(p.dir, "since.txt")
+	forLink := filepath.Join(p.dir, "for the link.txt")
+	since := filepath.Join(p.dir, "since.txt")
 	for _, path := range []string{forLink, since} {
 		if err := os.WriteFile(path, []byte(path), 0o644); err != nil {
 			t.Fatal(err)
@@ -301,7 +303,8 @@ func TestLinkIsForSendingAlone(t *testing.T) {
 func TestLinkEndsWithItsShare(t *testing.T) {
 	t.Parallel()
 	p := startRunning(t)
-	byPath, byID := p.add(t, "a.txt", []byte("a")), p.add(t, "b.txt", []byte("b"))
+	byPath := p.add(t, "a.txt", []byte("a"))
+	byID := p.add(t, "b.txt", []byte("b"))
 	for what, path := range map[string]string{byPath.Path: byPath.Path, byID.ID.String(): byID.Path} {
 		var b *browser
 		_, err := connect(t, p.home).ServeLink(t.Context(), links.ServeLinkRequest{What: what, Address: "127.0.0.1"}, func(e api.Event) {
@@ -378,13 +381,15 @@ func TestDetachedLinkIsListedUntilItIsStopped(t *testing.T) {
 	}
 	events, _ := follow(t, t.Context(), client)
 	var now links.LinksNow
-	if events.next("links", &now); len(now.Links) != 0 {
+	events.next("links", &now)
+	if len(now.Links) != 0 {
 		t.Fatalf("links = %+v before there is one", now)
 	}
 	dir := t.TempDir()
 	var made links.ServingLink
 	ask("POST", links.ServeLinkRequest{What: s.ID.String(), Address: "127.0.0.1", Detached: true, Receive: dir}, &made)
-	if events.next("links", &now); len(now.Links) != 1 || !reflect.DeepEqual(*now.Links[0], made) || made.ID != s.ID || made.URL == "" {
+	events.next("links", &now)
+	if len(now.Links) != 1 || !reflect.DeepEqual(*now.Links[0], made) || made.ID != s.ID || made.URL == "" {
 		t.Errorf("the event tells of %+v, want %+v", now.Links, made)
 	}
 	b := newBrowser(t, &made)
@@ -397,7 +402,8 @@ func TestDetachedLinkIsListedUntilItIsStopped(t *testing.T) {
 		events.next("links", &now)
 	}
 	var listed links.ServingLink
-	if ask("GET", nil, &listed); !reflect.DeepEqual(listed, *now.Links[0]) {
+	ask("GET", nil, &listed)
+	if !reflect.DeepEqual(listed, *now.Links[0]) {
 		t.Errorf("it is listed as %+v, want %+v", listed, now.Links[0])
 	}
 	var failed fault.Error
@@ -407,11 +413,13 @@ func TestDetachedLinkIsListedUntilItIsStopped(t *testing.T) {
 	if status := ask("DELETE", links.StopLinkRequest{URL: made.URL}, new(links.LinkExpired)); status != 200 {
 		t.Errorf("stopping it: %d", status)
 	}
-	if events.next("links", &now); len(now.Links) != 0 {
+	events.next("links", &now)
+	if len(now.Links) != 0 {
 		t.Errorf("links = %+v after it was stopped", now.Links)
 	}
 	var none links.ServingLink
-	if ask("GET", nil, &none); none.URL != "" {
+	ask("GET", nil, &none)
+	if none.URL != "" {
 		t.Errorf("it is listed as %+v after it was stopped", none)
 	}
 }

@@ -29,7 +29,8 @@ func startAgain(t *testing.T, home string) (s *Server, stop func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s, err = Listen(Config{Home: home, Node: n, Library: l, TCP: true, Web: testWeb}); err != nil {
+	s, err = Listen(Config{Home: home, Node: n, Library: l, TCP: true, Web: testWeb})
+	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -70,7 +71,8 @@ func askAs(t *testing.T, s *Server, path, key, token string) int {
 func TestAddressAndSessionsStay(t *testing.T) {
 	home := filepath.Join(t.TempDir(), "home")
 	s, stop := startAgain(t, home)
-	url, token := s.URL(), s.token
+	url := s.URL()
+	token := s.token
 	now := time.Now()
 	cookie, in := s.sessions.LogIn("", now)
 	leftCookie, left := s.sessions.LogIn("", now)
@@ -140,7 +142,7 @@ func TestParseAddr(t *testing.T) {
 		":4711": "", "0.0.0.0": "", "4711a": "", "65536": "", "example.org:80": "", "": "",
 	} {
 		got, err := ParseAddr(text)
-		if (err != nil) != (want == "") || err == nil && got.String() != want {
+		if (err != nil) != (want == "") || (err == nil && got.String() != want) {
 			t.Errorf("ParseAddr(%q) = %v, %v, want %q", text, got, err, want)
 		}
 	}

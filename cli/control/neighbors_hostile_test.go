@@ -21,7 +21,8 @@ import (
 
 func runLANNode(t *testing.T, c node.Config, before func(*node.Node)) *node.Node {
 	t.Helper()
-	c.Listen, c.NoDHT = []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/tcp/0")}, true
+	c.Listen = []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/tcp/0")}
+	c.NoDHT = true
 	n, err := node.New(t.Context(), c)
 	if err != nil {
 		t.Fatal(err)
@@ -92,7 +93,8 @@ func TestSilentNeighborIsAskedAgain(t *testing.T) {
 		if err != nil {
 			t.Fatalf("after %v: %v", problems, err)
 		}
-		if problems = append(problems, n.Problem != ""); n.Problem == "" {
+		problems = append(problems, n.Problem != "")
+		if n.Problem == "" {
 			break
 		}
 	}

@@ -29,10 +29,11 @@ func TestBlockedNeighborsAreMarked(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if n.Blocked != steps[0] || n.Blocked && n.Shares > 0 {
+		if n.Blocked != steps[0] || (n.Blocked && n.Shares > 0) {
 			continue // an event for an earlier change
 		}
-		if steps = steps[1:]; len(steps) == 0 {
+		steps = steps[1:]
+		if len(steps) == 0 {
 			break
 		}
 		change(map[bool]string{true: "block", false: "unblock"}[steps[0]])

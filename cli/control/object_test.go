@@ -56,18 +56,21 @@ func (l *live) wholes(t *testing.T) {
 	}
 	for _, what := range []string{added.ID.String(), "album", copied} {
 		var pinned groups.Pinned
-		if ask("POST", groups.PathPins, 200, groups.PinRequest{What: what, Replicas: 1}, &pinned); pinned.ID != added.ID {
+		ask("POST", groups.PathPins, 200, groups.PinRequest{What: what, Replicas: 1}, &pinned)
+		if pinned.ID != added.ID {
 			t.Errorf("pinned %+v, want %s", pinned, added.ID)
 		}
 	}
 	var accepted jobs.Accepted
 	ask("POST", jobs.PathTransfers, 202, jobs.GetRequest{What: added.ID.String(), Target: copied, Detached: true}, &accepted)
 	var removed struct{ Removed []Removed }
-	if ask("DELETE", pathShares, 200, RemoveRequest{What: copied}, &removed); accepted.ID == "" || len(removed.Removed) != 1 {
+	ask("DELETE", pathShares, 200, RemoveRequest{What: copied}, &removed)
+	if accepted.ID == "" || len(removed.Removed) != 1 {
 		t.Errorf("accepted %+v, removed %+v", accepted, removed)
 	}
 	var verified VerifyDone
-	if ask("POST", pathVerify, 200, VerifyRequest{}, &verified); len(verified.Verified) == 0 {
+	ask("POST", pathVerify, 200, VerifyRequest{}, &verified)
+	if len(verified.Verified) == 0 {
 		t.Errorf("verified %+v, want each share", verified)
 	}
 	// An offer lasts longer than the request that makes it.

@@ -21,7 +21,8 @@ func ask(t *testing.T, c *Client, req jobs.ReceiveRequest) (made share.Offer, no
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	t.Cleanup(cancel)
-	asked, done := make(chan share.Offer, 1), make(chan error, 1)
+	asked := make(chan share.Offer, 1)
+	done := make(chan error, 1)
 	notes = make(chan string, 16)
 	var received *api.Received
 	req.Ask = true
@@ -93,7 +94,8 @@ func TestARequestSurvivesAProblem(t *testing.T) {
 	ann := startRunning(t)
 	bob := startRunning(t, ann)
 	client, his := connect(t, ann.home), connect(t, bob.home)
-	dir, path := filepath.Join(ann.dir, "in"), filepath.Join(bob.dir, "photo.jpg")
+	dir := filepath.Join(ann.dir, "in")
+	path := filepath.Join(bob.dir, "photo.jpg")
 	if err := errors.Join(os.Mkdir(dir, 0o755), os.WriteFile(path, []byte("photo"), 0o644)); err != nil {
 		t.Fatal(err)
 	}

@@ -49,7 +49,9 @@ func TestCopiesOfSentFilesGoWithTheirOffers(t *testing.T) {
 	ben := startRunning(t, ann)
 	client := connect(t, ann.home)
 	dir := ann.server.cfg.Folder
-	film, kept, waits := uploadToSend(t, client, "1", "Sent/film.mp4"), uploadToSend(t, client, "2", "Sent/kept/a.jpg"), uploadToSend(t, client, "3", "Sent/waits.txt")
+	film := uploadToSend(t, client, "1", "Sent/film.mp4")
+	kept := uploadToSend(t, client, "2", "Sent/kept/a.jpg")
+	waits := uploadToSend(t, client, "3", "Sent/waits.txt")
 	own := filepath.Join(dir, "Sent", "own.txt")
 	if err := os.MkdirAll(filepath.Dir(own), 0o755); err != nil {
 		t.Fatal(err)

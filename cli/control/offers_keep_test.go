@@ -114,7 +114,8 @@ func TestInterruptedReceiveWaitsAgain(t *testing.T) {
 	if err := ann.node.Connect(ctx, bob.node.AddrInfo()); err != nil { // ann has no other way to find bob
 		t.Fatal(err)
 	}
-	path, slow := filepath.Join(ann.dir, "talk.mp4"), int64(share.LimitMin)
+	path := filepath.Join(ann.dir, "talk.mp4")
+	slow := int64(share.LimitMin)
 	if err := os.WriteFile(path, make([]byte, 8<<20), 0o644); err != nil {
 		t.Fatal(err)
 	}

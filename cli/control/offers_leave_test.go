@@ -22,7 +22,8 @@ func TestLeaveWithoutAHolder(t *testing.T) {
 	}
 	check := func(req offers.SendRequest, reason string) {
 		t.Helper()
-		req.Paths, req.Leave = []string{path}, true
+		req.Paths = []string{path}
+		req.Leave = true
 		_, err := client.SendDetached(t.Context(), req, func(api.Event) {})
 		if e := fault.Of(err); e == nil || e.Code != fault.Refused || e.Kind != "no_holder" || !strings.Contains(e.Message, reason) ||
 			!strings.Contains(e.Hint, "p2pshare trust "+ann.node.ID().String()+" --as NAME") {

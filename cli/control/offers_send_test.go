@@ -28,7 +28,8 @@ import (
 func TestABrowserIsAReceiver(t *testing.T) {
 	ann := startRunning(t)
 	client := connect(t, ann.home)
-	first, second := filepath.Join(ann.dir, "a <b>.txt"), filepath.Join(ann.dir, "album")
+	first := filepath.Join(ann.dir, "a <b>.txt")
+	second := filepath.Join(ann.dir, "album")
 	os.WriteFile(first, []byte("0123456789"), 0o644)
 	os.Mkdir(second, 0o755)
 	os.WriteFile(filepath.Join(second, "c.txt"), []byte("c"), 0o644)

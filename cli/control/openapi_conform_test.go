@@ -48,10 +48,16 @@ type operation struct {
 func (op operation) content(status int, kind string) (as media, ok bool) {
 	if status >= 300 {
 		as, ok = described().Components.Responses["Refused"].Content[kind]
-	} else if as, ok = op.Lines[kind]; ok {
-		as.EachLine = true
-	} else if as, ok = op.Responses[strconv.Itoa(status)].Content["*/*"]; !ok {
-		as, ok = op.Responses[strconv.Itoa(status)].Content[kind]
+	} else {
+		as, ok = op.Lines[kind]
+		if ok {
+			as.EachLine = true
+		} else {
+			as, ok = op.Responses[strconv.Itoa(status)].Content["*/*"]
+			if !ok {
+				as, ok = op.Responses[strconv.Itoa(status)].Content[kind]
+			}
+		}
 	}
 	return as, ok
 }
@@ -80,7 +86,9 @@ var described = sync.OnceValue(func() (d struct {
 
 // operationOf finds the operation to which a request belongs.
 func operationOf(r *http.Request) (operation, bool) {
-	paths, method, path := described().Paths, strings.ToLower(r.Method), strings.TrimPrefix(r.URL.Path, api.ObjectPrefix)
+	paths := described().Paths
+	method := strings.ToLower(r.Method)
+	path := strings.TrimPrefix(r.URL.Path, api.ObjectPrefix)
 	if op, ok := paths[path][method]; ok {
 		return op, true
 	}
@@ -207,7 +215,8 @@ func (b *conformingBody) Read(p []byte) (int, error) {
 func (b *conformingBody) lines() {
 	for {
 		skip := min(b.raw, len(b.rest))
-		b.rest, b.raw = b.rest[skip:], b.raw-skip
+		b.rest = b.rest[skip:]
+		b.raw -= skip
 		line, rest, ok := bytes.Cut(b.rest, []byte("\n"))
 		if b.raw > 0 || !ok {
 			return
@@ -257,7 +266,8 @@ func (b *conformingBody) end() {
 	default: // an image
 		b.c.compare(b.op, strconv.AppendQuote(nil, string(b.rest)), b.as.Schema)
 	}
-	b.as, b.rest = media{EachLine: true}, nil
+	b.as = media{EachLine: true}
+	b.rest = nil
 }
 
 // fits compares a JSON text with a schema. If the schema refers to named schemas, fits returns the name of
@@ -414,7 +424,8 @@ func hasProperties(v any, schema object) error {
 		if !ok {
 			// Answers may have fields that older clients do not know. All fields of this version must be
 			// described.
-			if of, ok = schema["additionalProperties"].(object); !ok && (properties != nil || schema["additionalProperties"] == false) {
+			of, ok = schema["additionalProperties"].(object)
+			if !ok && (properties != nil || schema["additionalProperties"] == false) {
 				return fmt.Errorf("%s is not described", name)
 			}
 		}

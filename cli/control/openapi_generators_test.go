@@ -31,7 +31,7 @@ func TestOpenAPIIsForGenerators(t *testing.T) {
 			names[strings.ToLower(op.ID)] = path
 			for status, answer := range op.Responses {
 				as, isJSON := answer.Content["application/json"]
-				if len(answer.Content) > 1 || isJSON && refOf(as.Schema) == "" && path != pathOpenAPI {
+				if len(answer.Content) > 1 || (isJSON && refOf(as.Schema) == "" && path != pathOpenAPI) {
 					t.Errorf("%s: the answer %s has several types, or one without a name", op.ID, status)
 				}
 			}
@@ -51,7 +51,7 @@ func TestOpenAPIIsForGenerators(t *testing.T) {
 	each(whole, func(schema object) {
 		switch kind := schema["type"].(type) {
 		case string:
-			if kind == "integer" && schema["format"] != "int64" || kind == "array" && schema["items"] == nil {
+			if (kind == "integer" && schema["format"] != "int64") || (kind == "array" && schema["items"] == nil) {
 				t.Errorf("%v: integers are int64, and arrays have items", schema)
 			}
 		case []any:

@@ -153,7 +153,8 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 }
 
 func (l *live) shares(t *testing.T) {
-	ctx, none := t.Context(), func(api.Event) {}
+	ctx := t.Context()
+	none := func(api.Event) {}
 	path := filepath.Join(l.ann.dir, "talk <b>.txt")
 	os.WriteFile(path, []byte("a talk"), 0o644)
 	album := filepath.Join(l.ann.dir, "album")
@@ -273,8 +274,10 @@ func (l *live) following(t *testing.T) {
 
 // followingInFolder follows a directory without naming one here. It must get a new one, although the name is taken.
 func (l *live) followingInFolder(t *testing.T) {
-	ctx, none := t.Context(), func(api.Event) {}
-	papers, taken := filepath.Join(l.bob.dir, "papers"), filepath.Join(l.ann.dir, "folder", "papers")
+	ctx := t.Context()
+	none := func(api.Event) {}
+	papers := filepath.Join(l.bob.dir, "papers")
+	taken := filepath.Join(l.ann.dir, "folder", "papers")
 	if err := errors.Join(os.Mkdir(papers, 0o755), os.WriteFile(filepath.Join(papers, "a.txt"), []byte("a"), 0o644), os.MkdirAll(taken, 0o755)); err != nil {
 		t.Fatal(err)
 	}

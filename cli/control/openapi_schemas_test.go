@@ -29,7 +29,8 @@ func fieldWords(s *schemas) map[string][]string {
 		reasons = append(reasons, c.Reason)
 	}
 	healths := []string{"ok", "copying", "degraded", "lost", "no room", "unknown"}
-	votes, roles := []string{"learner", "voter"}, []string{"admin", "writer", "reader", "storage"}
+	votes := []string{"learner", "voter"}
+	roles := []string{"admin", "writer", "reader", "storage"}
 	return map[string][]string{
 		"Error.Reason": reasons, "Error.Kind": fault.Kinds(), "FollowedDir.Kind": fault.Kinds(), "SyncedDir.Kind": fault.Kinds(), "Listed.State": append(s.words["report.State"], "remote"),
 		"Hello.Service": api.ServiceWords, "Status.Service": api.ServiceWords,
@@ -97,7 +98,7 @@ func (s *schemas) of(typ reflect.Type) object {
 		return object{"type": "string", "format": "date-time"}
 	case typ == reflect.TypeFor[share.PeerList]():
 		return object{"type": "array", "items": object{"type": "string"}}
-	case isText || isJSON && typ.Kind() == reflect.String:
+	case isText || (isJSON && typ.Kind() == reflect.String):
 		return object{"type": "string"}
 	}
 	switch typ.Kind() {
@@ -127,7 +128,8 @@ func (s *schemas) structure(typ reflect.Type) object {
 	if s.all[typ.Name()] != nil {
 		return ref
 	}
-	properties, required := object{}, []string{}
+	properties := object{}
+	required := []string{}
 	s.all[typ.Name()] = object{} // avoids endless recursion for types that contain themselves
 	if e, ok := reflect.New(typ).Interface().(api.Event); ok {
 		properties["event"] = object{"type": "string", "enum": []string{e.Event()}}

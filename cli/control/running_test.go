@@ -69,21 +69,26 @@ func meet(t testing.TB, p *running) {
 func startPeer(t testing.TB, c node.Config, groups bool, others ...*running) *running {
 	t.Helper()
 	p := &running{home: filepath.Join(t.TempDir(), "home"), dir: t.TempDir(), desk: desk{make(chan string, 16)}}
-	c.Dir, c.NoDHT, c.Values = p.home, true, share.ValueRecords()
+	c.Dir = p.home
+	c.NoDHT = true
+	c.Values = share.ValueRecords()
 	if c.Listen == nil {
 		c.Listen = []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/tcp/0")}
 	}
 	var err error
-	if p.node, err = node.New(t.Context(), c); err != nil {
+	p.node, err = node.New(t.Context(), c)
+	if err != nil {
 		t.Fatal(err)
 	}
-	if p.lib, err = share.Open(p.node, share.Config{}); err != nil {
+	p.lib, err = share.Open(p.node, share.Config{})
+	if err != nil {
 		t.Fatal(err)
 	}
 	runs := []func(context.Context) error{p.node.Run, p.lib.Run}
 	if groups {
 		// With the timing for a LAN, a leader steps down whenever a busy machine delays the members by 250 ms.
-		if p.coord, err = coord.Open(p.node, coord.Config{Store: p.lib}); err != nil {
+		p.coord, err = coord.Open(p.node, coord.Config{Store: p.lib})
+		if err != nil {
 			t.Fatal(err)
 		}
 		p.sealed = sealed.New(sealed.Config{Node: p.node, Library: p.lib, Coord: p.coord, Dir: filepath.Join(p.home, "sealed")})

@@ -14,7 +14,8 @@ import (
 
 func TestLinkFollowsAWatchedFolder(t *testing.T) {
 	t.Parallel()
-	ann, album := startForBrowsers(t), t.TempDir()
+	ann := startForBrowsers(t)
+	album := t.TempDir()
 	addFile := func(name string) {
 		if err := os.WriteFile(filepath.Join(album, name), []byte(name), 0o644); err != nil {
 			t.Fatal(err)
@@ -40,7 +41,9 @@ func TestLinkFollowsAWatchedFolder(t *testing.T) {
 
 func TestLinkLacksWhatArrivesForSomebodyElse(t *testing.T) {
 	t.Parallel()
-	ann, bob, album := startForBrowsers(t), startForBrowsers(t), t.TempDir()
+	ann := startForBrowsers(t)
+	bob := startForBrowsers(t)
+	album := t.TempDir()
 	addFile := func(name string) {
 		if err := os.WriteFile(filepath.Join(album, name), []byte(name), 0o644); err != nil {
 			t.Fatal(err)

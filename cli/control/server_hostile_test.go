@@ -115,7 +115,7 @@ func TestPathsLeadNowhereElse(t *testing.T) {
 		} {
 			resp := rawRequest(t, self, "GET", path, self, []string{token}, "")
 			body, err := io.ReadAll(resp.Body)
-			if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) || strings.Contains(string(body), "SECRET") || resp.StatusCode == 200 && token == "" {
+			if (err != nil && !errors.Is(err, io.ErrUnexpectedEOF)) || strings.Contains(string(body), "SECRET") || (resp.StatusCode == 200 && token == "") {
 				t.Errorf("GET %s with %q: %s, %v\n%s", path, token, resp.Status, err, body)
 			}
 		}
@@ -269,8 +269,10 @@ func TestFirstByteOfALargeFile(t *testing.T) {
 	}
 	var took []time.Duration
 	for range tries { // one fast attempt is enough, because the load changes
-		ofSmall, ofFilm := firstByte(small.ID, 0), firstByte(film.ID, from)
-		if took = append(took, ofSmall, ofFilm); ofFilm < 5*ofSmall {
+		ofSmall := firstByte(small.ID, 0)
+		ofFilm := firstByte(film.ID, from)
+		took = append(took, ofSmall, ofFilm)
+		if ofFilm < 5*ofSmall {
 			t.Logf("the first byte came after %s, that of a small file after %s", ofFilm, ofSmall)
 			return
 		}

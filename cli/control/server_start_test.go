@@ -15,7 +15,8 @@ import (
 // reconnects while the peer restarts. If it got an error then, it would never learn about neighbors.
 func TestWhoAsksAtTheStartIsToldOfTheNetwork(t *testing.T) {
 	t.Parallel()
-	home, asked := t.TempDir(), make(chan error, 1)
+	home := t.TempDir()
+	asked := make(chan error, 1)
 	stop := func() {}
 	defer func() { stop() }()
 	runLANNode(t, node.Config{LANPort: lanPort(t), Dir: home}, func(n *node.Node) {

@@ -152,7 +152,8 @@ func TestAddOfALargeDirectoryReturnsItsMemory(t *testing.T) {
 	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	home, _ := startOffline(t)
-	client, dir := connect(t, home), t.TempDir()
+	client := connect(t, home)
+	dir := t.TempDir()
 	for i := range manyFiles {
 		if err := os.WriteFile(filepath.Join(dir, strconv.Itoa(i)), nil, 0o600); err != nil {
 			t.Fatal(err)

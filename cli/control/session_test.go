@@ -69,7 +69,7 @@ func TestLogoutEndsOpenRequests(t *testing.T) {
 	}
 	for what, answer := range open {
 		late := time.AfterFunc(time.Minute, func() { answer.Body.Close() })
-		if _, err := io.Copy(io.Discard, answer.Body); !late.Stop() || answer.StatusCode != 200 || err == nil && what != "events" {
+		if _, err := io.Copy(io.Discard, answer.Body); !late.Stop() || answer.StatusCode != 200 || (err == nil && what != "events") {
 			t.Errorf("%s: %s, %v, want it to be cut off", what, answer.Status, err)
 		}
 	}

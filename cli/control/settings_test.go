@@ -59,9 +59,11 @@ func (p *running) wantCall(t *testing.T, want string) {
 // askAnn sends a request to ann's peer, and decodes the answer. A request with a body is a POST.
 func askAnn[T any](l *live, path string, status int, body any) (answer T) {
 	l.t.Helper()
-	method, text := "GET", []byte(nil)
+	method := "GET"
+	text := []byte(nil)
 	if body != nil {
-		method, text = "POST", must(json.Marshal(body))(l.t)
+		method = "POST"
+		text = must(json.Marshal(body))(l.t)
 	}
 	if err := json.Unmarshal(l.ask(l.client.HTTP, method, path, status, string(text)), &answer); err != nil {
 		l.t.Errorf("%s: %v", path, err)
@@ -77,7 +79,8 @@ func (l *live) wantKind(t *testing.T, kind, path string, status int, body any) {
 }
 
 func (l *live) settings(t *testing.T) {
-	old, other := l.ann.server.folder.Path(), filepath.Join(l.ann.dir, "new", "place")
+	old := l.ann.server.folder.Path()
+	other := filepath.Join(l.ann.dir, "new", "place")
 	upload := func(query string) string {
 		var done folder.Uploaded
 		json.Unmarshal(l.ask(l.client.HTTP, "POST", folder.PathUploads+"?"+query, 200, "x", "Content-Type", api.ContentTypeBytes), &done)
@@ -143,7 +146,8 @@ func (l *live) localFiles(t *testing.T) {
 		for _, e := range page.Entries {
 			names = append(names, e.Name)
 		}
-		if after = page.Next; len(page.Entries) > 3 || pages > 1 || page.Parent != filepath.Dir(dir) || page.Trail[len(page.Trail)-1].Path != dir {
+		after = page.Next
+		if len(page.Entries) > 3 || pages > 1 || page.Parent != filepath.Dir(dir) || page.Trail[len(page.Trail)-1].Path != dir {
 			t.Fatalf("page %d is %+v", pages, page)
 		}
 	}
@@ -182,7 +186,8 @@ func (l *live) localFiles(t *testing.T) {
 }
 
 func (l *live) devices(t *testing.T) {
-	ctx, bob := t.Context(), l.bob.node.ID().String()
+	ctx := t.Context()
+	bob := l.bob.node.ID().String()
 	var his Device
 	must(0, l.his.Fetch(ctx, pathDevice, &his))(t)
 	seen := askAnn[Device](l, pathDevice+"?peer="+bob+"&name=Bob's+PC", 200, nil)

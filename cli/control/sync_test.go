@@ -21,7 +21,8 @@ import (
 
 // syncing takes a folder through all requests of /sync.
 func (l *live) syncing(t *testing.T) {
-	ctx, none := t.Context(), func(api.Event) {}
+	ctx := t.Context()
+	none := func(api.Event) {}
 	notes := filepath.Join(l.bob.dir, "notes")
 	if err := errors.Join(os.Mkdir(notes, 0o755), os.WriteFile(filepath.Join(notes, "a.txt"), []byte("a"), 0o644)); err != nil {
 		t.Fatal(err)
@@ -91,7 +92,9 @@ func (l *live) syncing(t *testing.T) {
 
 // changeSyncedFiles takes a folder with the file a.txt through the requests of package syncfiles.
 func (l *live) changeSyncedFiles(t *testing.T, dir string) {
-	ctx, client, at := t.Context(), l.client.Client, "?path="+url.QueryEscape(dir)
+	ctx := t.Context()
+	at := "?path=" + url.QueryEscape(dir)
+	client := l.client.Client
 	post := func(route string, req any) (*syncfiles.SyncOutcome, error) {
 		return api.Run[*syncfiles.SyncOutcome](ctx, client, "POST", route, req, func(api.Event) {}, nil)
 	}

@@ -22,7 +22,8 @@ func rowAddNamed(x *trial) {
 		size := lab.KiB + i*7919%(3*lab.KiB)
 		name := fmt.Sprintf("file %05d.dat", i)
 		lab.WriteRandom(x, filepath.Join(dir, name), size, name)
-		total, names = total+size, append(names, name)
+		total += size
+		names = append(names, name)
 	}
 	add := func(p *lab.Peer, in string, what ...string) time.Duration {
 		c := p.Command(x.Context(), slices.Concat([]string{"add"}, what)...)

@@ -20,7 +20,8 @@ func rowBusyDisk(x *trial) {
 	path := filepath.Join(x.TempDir(), "film.mkv")
 	lab.WriteRandom(x, path, size, "film")
 	web := lab.StartWebServer(x, "", filepath.Dir(path))
-	ann, bob := x.share(path), lab.NewPeer(x, lab.Loopback...)
+	ann := x.share(path)
+	bob := lab.NewPeer(x, lab.Loopback...)
 	what := link(ann)
 	bob.RunPlain(x, "id") // creates the data directory
 	defer keepWriting(x, filepath.Join(bob.Dir, "other"), x.scaled(256*lab.MiB, 4*lab.MiB))()

@@ -16,7 +16,8 @@ import (
 // rowFleet lets many machines without daemons download one file by its name, from a sharer with a slow line.
 func rowFleet(x *trial) {
 	x.needs("tc")
-	machines, size := int(x.scaled(20, 3)), x.scaled(200e6, 8e6)
+	machines := int(x.scaled(20, 3))
+	size := x.scaled(200e6, 8e6)
 	network := lab.NewNetwork(x)
 	hosts := network.LAN(1 + machines)
 	network.RunIn(hosts[0], "tc", "qdisc", "replace", "dev", "eth0", "root", "tbf", "rate", "40mbit", "burst", "64k", "latency", "100ms")
@@ -53,7 +54,8 @@ func (x *trial) getAndPassOn(hosts []string, name, original string) time.Duratio
 	began := time.Now()
 	for i, host := range hosts {
 		p := lab.NewPeer(x)
-		p.Netns, copies = host, append(copies, filepath.Join(p.Dir, name))
+		p.Netns = host
+		copies = append(copies, filepath.Join(p.Dir, name))
 		g.Go(func() error {
 			_, err := watch(p.Command(x.Context(), "get", name, "--timeout", "10m", "--serve", fmt.Sprint(x.scaled(10, 1), "s")), func(e lab.Event) {
 				if e.Text("event") == "done" {

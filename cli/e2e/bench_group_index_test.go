@@ -89,11 +89,15 @@ func rowQuiet(x *trial) {
 	time.Sleep(settleFor) // the measurement must not include the startup
 	var sum, theirs, leader values
 	for ; x.more(); x.rounds++ {
-		ours, first, other := daemonsCPU(x, all), all[0].daemon.CPU(x), etcd.cpu(x)
+		ours := daemonsCPU(x, all)
+		first := all[0].daemon.CPU(x)
+		other := etcd.cpu(x)
 		began := time.Now()
 		time.Sleep(quietFor) // measurement window
 		share := func(used time.Duration) float64 { return 100 * used.Seconds() / time.Since(began).Seconds() }
-		sum, leader, theirs = append(sum, share(daemonsCPU(x, all)-ours)), append(leader, share(all[0].daemon.CPU(x)-first)), append(theirs, share(etcd.cpu(x)-other))
+		sum = append(sum, share(daemonsCPU(x, all)-ours))
+		leader = append(leader, share(all[0].daemon.CPU(x)-first))
+		theirs = append(theirs, share(etcd.cpu(x)-other))
 	}
 	x.note("three etcds", "%.2f %% of a core", theirs.median())
 	x.note("a group of three", "%.2f %% of a core", sum.median())

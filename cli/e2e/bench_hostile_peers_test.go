@@ -47,10 +47,13 @@ func (x *trial) surviveFlips(flips int) {
 	const size = 32*lab.MiB + 1000
 	path := filepath.Join(x.TempDir(), "clip.mkv")
 	lab.WriteRandom(x, path, size, "clip")
-	honest, liar := x.share(path), startHostileProvider(x, path, false)
+	honest := x.share(path)
+	liar := startHostileProvider(x, path, false)
 	bob := lab.NewPeer(x, lab.Loopback...)
 	to := filepath.Join(bob.Dir, "got")
-	seen, wrong, gets := 0, 0, 0
+	seen := 0
+	wrong := 0
+	gets := 0
 	for ; seen < flips && gets < 4*flips; gets++ {
 		r := x.run(bob, "get", link(honest, liar), "-o", to)
 		if names(r.last, liar) {
@@ -72,7 +75,8 @@ func rowSlow(x *trial) {
 	size := x.scaled(lab.GiB, 64*lab.MiB)
 	path := filepath.Join(x.TempDir(), "film.mkv")
 	lab.WriteRandom(x, path, size, "film")
-	good, slow := x.share(path), startHostileProvider(x, path, true)
+	good := x.share(path)
+	slow := startHostileProvider(x, path, true)
 	took := x.contest(size,
 		contender{"the good one alone", func(int) time.Duration { return x.fetch(link(good), size).took }},
 		contender{"beside one at 1 B/s", func(int) time.Duration { return x.fetch(link(good, slow), size).took }})

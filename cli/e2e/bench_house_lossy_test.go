@@ -17,7 +17,8 @@ var houseLosses = []float64{0.002, 0.01}
 func rowHouseLossy(x *trial) {
 	for _, loss := range houseLosses {
 		name := fmt.Sprintf("loss of %.1f %%: ", 100*loss)
-		tcp, quic := measureLossyHouse(x, "get", loss, false), measureLossyHouse(x, "get", loss, true)
+		tcp := measureLossyHouse(x, "get", loss, false)
+		quic := measureLossyHouse(x, "get", loss, true)
 		x.note(name+"TCP; QUIC; curl", "%.0f; %.0f; %.1f Mbit/s", tcp, quic, measureLossyHouse(x, "curl", loss, false))
 		x.atLeast(name+"QUIC by TCP", quic/tcp, 0.8, "×")
 		x.atLeast(name+"background by get, TCP", measureLossyHouse(x, "background", loss, false)/tcp, 0.5, "×")
@@ -28,7 +29,8 @@ func rowHouseLossy(x *trial) {
 // measureLossyHouse counts all packets that reach the receiver.
 func measureLossyHouse(x *trial, tool string, loss float64, isQUIC bool) (megabits float64) {
 	c := newHouseCase(tool, 100, houseTrip)
-	c.line.Loss, c.isQUIC = loss, isQUIC
+	c.line.Loss = loss
+	c.isQUIC = isQUIC
 	h := startHouses(x, c)[0]
 	defer h.end()
 	time.Sleep(lossyStart)

@@ -67,7 +67,8 @@ func (hs lossyHomes) measureGet(bob *lab.Peer, args ...string) (megabits float64
 		lab.Pause(ctx, lab.LookEvery)
 	}
 	time.Sleep(lossyStart)
-	before, began := hs.m.CountArrived(bob.Netns), time.Now()
+	before := hs.m.CountArrived(bob.Netns)
+	began := time.Now()
 	time.Sleep(lossyCounted)
 	return float64(hs.m.CountArrived(bob.Netns)-before) * 8 / 1e6 / time.Since(began).Seconds()
 }

@@ -42,7 +42,8 @@ func rowHouseThree(x *trial) {
 	var cases []houseCase
 	for _, tool := range []string{"background", "get"} {
 		out, in := newHouseCase(tool, 20, houseTrip), newHouseCase(tool, 20, houseTrip)
-		out.receivers, in.senders = 3, 3
+		out.receivers = 3
+		in.senders = 3
 		cases = append(cases, out, in)
 	}
 	measureManners(x, cases...)
@@ -54,7 +55,9 @@ func rowHouseRough(x *trial) {
 	for _, isQUIC := range []bool{false, true} {
 		for _, line := range []lab.Line{{Loss: 0.01}, {Jitter: 20 * time.Millisecond}} {
 			c := newHouseCase("background", 20, houseTrip)
-			c.isQUIC, c.line.Loss, c.line.Jitter = isQUIC, line.Loss, line.Jitter
+			c.isQUIC = isQUIC
+			c.line.Loss = line.Loss
+			c.line.Jitter = line.Jitter
 			plain := c
 			plain.noYielding = true
 			cases = append(cases, plain, c)
@@ -79,7 +82,8 @@ func rowHouseShort(x *trial) {
 	for _, isQUIC := range []bool{false, true} {
 		for _, tool := range []string{"background", "get"} {
 			c := newHouseCase(tool, 20, houseTrip)
-			c.isQUIC, c.line.Queue = isQUIC, 25*time.Millisecond
+			c.isQUIC = isQUIC
+			c.line.Queue = 25 * time.Millisecond
 			cases = append(cases, c)
 		}
 	}
@@ -117,10 +121,12 @@ type manners struct{ alone, added, mate, beside, after float64 }
 
 func measureManners(x *trial, cases ...houseCase) {
 	hs := startHouses(x, cases...)
-	results, uploads := map[*house]*manners{}, map[*house]*lab.Process{}
+	results := map[*house]*manners{}
+	uploads := map[*house]*lab.Process{}
 	time.Sleep(10 * time.Second)
 	hs.watch(10*time.Second, func(h *house) func() {
-		used, added := h.beginCounting(h.receiving...), h.beginPinging()
+		used := h.beginCounting(h.receiving...)
+		added := h.beginPinging()
 		return func() {
 			results[h] = &manners{alone: used(), added: added()}
 			uploads[h] = lab.StartProcess(x, h.command(h.cloud, h.mateUpload...))
@@ -128,7 +134,8 @@ func measureManners(x *trial, cases ...houseCase) {
 	})
 	time.Sleep(10 * time.Second) // the housemate's TCP needs that long to find a fast line
 	hs.watch(10*time.Second, func(h *house) func() {
-		mate, ours := h.beginCounting(h.cloud), h.beginCounting(h.receiving...)
+		mate := h.beginCounting(h.cloud)
+		ours := h.beginCounting(h.receiving...)
 		return func() {
 			results[h].mate, results[h].beside = mate(), ours()
 			uploads[h].Cmd.Process.Kill()
@@ -146,7 +153,8 @@ func measureManners(x *trial, cases ...houseCase) {
 }
 
 func (h *house) judge(m manners) {
-	x, name := h.x, h.String()+": "
+	x := h.x
+	name := h.String() + ": "
 	least, most := manners{alone: 90, mate: 75}, manners{added: 60}
 	switch h.tool {
 	case "curl", "µTP":

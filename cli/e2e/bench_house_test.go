@@ -97,8 +97,10 @@ func (h *house) startPeer(side int) (_ *lab.Peer, address string) {
 		listen = "/ip4/" + ip + "/udp/4001/quic-v1"
 	}
 	p := lab.NewPeer(h.x, "--no-lan", "--no-dht", "--no-compression", "--listen", listen) // the film has only zeros
-	p.Netns, p.Env = ns, []string{fmt.Sprint("P2PSHARE_NO_YIELDING=", h.noYielding)}
-	if h.peers = append(h.peers, p); side == 1 {
+	p.Netns = ns
+	p.Env = []string{fmt.Sprint("P2PSHARE_NO_YIELDING=", h.noYielding)}
+	h.peers = append(h.peers, p)
+	if side == 1 {
 		h.receiving = append(h.receiving, ns)
 	}
 	return p, p.Serve(h.x, "daemon").Addr(h.x)
@@ -122,7 +124,8 @@ func (h *house) preparePeers() {
 		} else {
 			args = []string{"get", sender.Must(h.x, "add", film).Text("id"), fmt.Sprint("--background=", h.tool == "background")}
 		}
-		receiver, args := receiver, append(args, "-q", "--peer", address)
+		receiver := receiver
+		args = append(args, "-q", "--peer", address)
 		h.starts = append(h.starts, func() { receiver.Start(h.x, args...) })
 	}
 }
@@ -135,7 +138,8 @@ func (h *house) beginCounting(hosts ...string) func() float64 {
 		}
 		return bytes
 	}
-	before, began := count(), time.Now()
+	before := count()
+	began := time.Now()
 	return func() float64 {
 		return 100 * float64(count()-before) * 8 / time.Since(began).Seconds() / 1e6 / float64(h.line.Megabits)
 	}

@@ -33,7 +33,9 @@ func rowIdle(x *trial) {
 		}
 		time.Sleep(idleAfter)
 	}
-	began, cpu, written := time.Now(), daemon.CPU(x), daemon.IOCounter(x, "write_bytes")
+	began := time.Now()
+	cpu := daemon.CPU(x)
+	written := daemon.IOCounter(x, "write_bytes")
 	if x.full {
 		time.Sleep(*idleFor)
 	}
@@ -50,7 +52,8 @@ func rowIdle(x *trial) {
 func rowIdlePublic(x *trial) {
 	l := lab.NewNetwork(x)
 	ns := l.Host("internet")
-	peers, flags := int(x.scaled(100, 3)), []string{"--no-lan", "--no-browsers"}
+	peers := int(x.scaled(100, 3))
+	flags := []string{"--no-lan", "--no-browsers"}
 	for i := range peers {
 		address := fmt.Sprintf("44.%d.0.1", i)
 		l.Run("ip", "-n", ns, "addr", "add", address+"/32", "dev", "lo")
@@ -76,7 +79,8 @@ func rowIdlePublic(x *trial) {
 		}
 		time.Sleep(10 * time.Minute) // until unused connections are closed
 	}
-	began, before := time.Now(), sent()
+	began := time.Now()
+	before := sent()
 	if x.full {
 		time.Sleep(*idleFor)
 	}

@@ -132,7 +132,8 @@ func BenchmarkLANFiftyStart(b *testing.B) {
 			var readies, knowns []time.Duration
 			for b.Loop() {
 				nodes, ready, allKnown := startMany(b, starts)
-				readies, knowns = append(readies, ready), append(knowns, allKnown)
+				readies = append(readies, ready)
+				knowns = append(knowns, allKnown)
 				lab.EndAll(b, syscall.SIGTERM, nodes...)
 			}
 			report(b, "ready", readies)

@@ -39,13 +39,15 @@ func rowMillionFiles(x *trial) {
 		if err != nil || r.last.Number("files") != count {
 			x.Fatalf("added %v: %v", r.last, err)
 		}
-		after, anonymousPeak = append(after, anonymous()), append(anonymousPeak, highest)
+		after = append(after, anonymous())
+		anonymousPeak = append(anonymousPeak, highest)
 		peak = append(peak, float64(daemon.MemoryPeak(x))/lab.MiB)
 
 		before := daemon.CPU(x) + getter.CPU(x)
 		for i := range downloads {
 			n := int64(i) * count / downloads
-			name, to := fmt.Sprintf("f%07d", n), filepath.Join(bob.Dir, fmt.Sprint(n, "-", round))
+			name := fmt.Sprintf("f%07d", n)
+			to := filepath.Join(bob.Dir, fmt.Sprint(n, "-", round))
 			r := bob.RunPlain(x, "get", r.last.Text("link"), "--path", name, "-o", to)
 			if data, err := os.ReadFile(to); r.Code != 0 || err != nil || string(data) != fmt.Sprint(n) {
 				x.Errorf("get %s: exit %d, %q, %v\n%s", name, r.Code, data, err, r.Stderr)

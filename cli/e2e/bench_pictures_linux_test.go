@@ -21,12 +21,15 @@ import (
 func BenchmarkFirstScreen(b *testing.B) {
 	holiday := writeCameraPhotos(b, 300)
 	b.Run("guest", func(b *testing.B) {
-		browser, link := lab.StartChromium(b), serveToGuests(b, lab.NewPeer(b, "--no-lan"), holiday)
+		browser := lab.StartChromium(b)
+		link := serveToGuests(b, lab.NewPeer(b, "--no-lan"), holiday)
 		measureFirstScreen(b, browser, func() { browser.Open(link) })
 	})
 	b.Run("neighbor", func(b *testing.B) {
 		flags, _ := lab.LANFlags(b)
-		browser, ann, bob := lab.StartChromium(b), lab.NewPeer(b, flags...), lab.NewPeer(b, flags...)
+		browser := lab.StartChromium(b)
+		ann := lab.NewPeer(b, flags...)
+		bob := lab.NewPeer(b, flags...)
 		ann.Serve(b, "daemon")
 		ann.Must(b, "add", holiday)
 		bob.Serve(b, "daemon")
@@ -42,7 +45,8 @@ func measureFirstScreen(b *testing.B, browser *lab.Chromium, open func()) {
 		b.Skip("only the first look is cold: use -benchtime 1x")
 	}
 	setScreen(browser, 1280, 720, false, "light")
-	before, start := readLoopbackBytes(b), time.Now()
+	before := readLoopbackBytes(b)
+	start := time.Now()
 	open()
 	browser.Await("the first screen", gridIsFilled)
 	b.ReportMetric(time.Since(start).Seconds(), "s")

@@ -71,7 +71,8 @@ func rowDamaged(x *trial) {
 	size := x.scaled(4*lab.GiB, 64*lab.MiB)
 	path := filepath.Join(x.TempDir(), "film.mkv")
 	lab.WriteRandom(x, path, size, "film")
-	ann, bob := x.share(path), lab.NewPeer(x, lab.Loopback...)
+	ann := x.share(path)
+	bob := lab.NewPeer(x, lab.Loopback...)
 	to := filepath.Join(bob.Dir, "got")
 	x.tool("cp", path, to)
 	var fetched, sent values

@@ -118,7 +118,8 @@ func rowTiny(x *trial) {
 			return r.took
 		}},
 		contender{"p2pshare get, cold", func(round int) time.Duration {
-			what, cat := add(), lab.NewPeer(x, lab.Loopback...)
+			what := add()
+			cat := lab.NewPeer(x, lab.Loopback...)
 			return x.run(cat, "get", what, "-o", filepath.Join(cat.Dir, "got")).took
 		}},
 		contender{"curl -o, https", func(round int) time.Duration {

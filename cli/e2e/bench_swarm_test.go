@@ -178,7 +178,8 @@ func (x *trial) getAtOnce(n int, size int64, what, path string, flags []string) 
 	var daemons []*lab.Process
 	for range n {
 		p := lab.NewPeer(x, flags...)
-		peers, daemons = append(peers, p), append(daemons, p.Serve(x, "daemon"))
+		peers = append(peers, p)
+		daemons = append(daemons, p.Serve(x, "daemon"))
 	}
 	took := x.runAtOnce(n, size, func(i int) error {
 		p := peers[i]

@@ -69,8 +69,10 @@ var ourSync = syncProgram{"p2pshare sync", func(l *syncLine, from, to string) sy
 }}
 
 func (l *syncLine) startDevices(from, to string) (ann, bob *syncDevice) {
-	ann, bob = newSyncDevice(l, "ann", lab.NewLANPeer(l, l.hosts[0])), newSyncDevice(l, "bob", lab.NewLANPeer(l, l.hosts[1]))
-	ann.folder, bob.folder = from, to
+	ann = newSyncDevice(l, "ann", lab.NewLANPeer(l, l.hosts[0]))
+	bob = newSyncDevice(l, "bob", lab.NewLANPeer(l, l.hosts[1]))
+	ann.folder = from
+	bob.folder = to
 	ann.turnOn()
 	bob.turnOn()
 	lab.SeeEachOther(l, ann.daemon, bob.daemon)
@@ -113,7 +115,8 @@ const syncthingConfig = `<configuration version="51">
 
 // syncthing is Syncthing 2. It sends a change after one second, instead of its usual ten.
 var syncthing = syncProgram{"syncthing", func(l *syncLine, from, to string) syncRun {
-	homes, ids := [2]string{l.TempDir(), l.TempDir()}, [2]string{}
+	homes := [2]string{l.TempDir(), l.TempDir()}
+	ids := [2]string{}
 	for side, home := range homes {
 		l.network.RunIn(l.hosts[side], "syncthing", "generate", "--home", home, "--no-port-probing")
 		ids[side] = strings.TrimSpace(l.network.RunIn(l.hosts[side], "syncthing", "device-id", "--home", home))
@@ -167,7 +170,7 @@ const syncMax = 30 * time.Minute
 func (l *syncLine) await(what string, every time.Duration, done func() bool) {
 	l.Helper()
 	for began := time.Now(); !done(); lab.Pause(l.Context(), every) {
-		if waited := time.Since(began); waited > syncMax || !l.full && waited > lab.CommandMax {
+		if waited := time.Since(began); waited > syncMax || (!l.full && waited > lab.CommandMax) {
 			l.Fatalf("waited in vain for %s", what)
 		}
 	}

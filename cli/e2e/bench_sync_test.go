@@ -46,7 +46,8 @@ func (l *syncLine) copyFolder(original string) (from, to string) {
 
 // measure returns how long a step takes, and how many MiB it sends over the line.
 func (l *syncLine) measure(step func()) (time.Duration, float64) {
-	before, began := l.countBytes(), time.Now()
+	before := l.countBytes()
+	began := time.Now()
 	step()
 	took := time.Since(began)
 	return took, float64(l.countBytes()-before) / lab.MiB
@@ -82,7 +83,8 @@ func (l *syncLine) contestFirstSync(original string, bytes int64, programs ...sy
 // rowSyncText syncs source code and a table over a line of 20 Mbit/s.
 func rowSyncText(x *trial) {
 	x.needs("go", "tc")
-	l, original := newSyncLine(x), x.TempDir()
+	l := newSyncLine(x)
+	original := x.TempDir()
 	if x.full {
 		x.tool("cp", "-RL", "--no-preserve=mode", filepath.Join(strings.TrimSpace(l.network.Run("go", "env", "GOROOT")), "src", "net"), original)
 	}
@@ -100,7 +102,8 @@ func rowSyncText(x *trial) {
 }
 
 func rowSyncMany(x *trial) {
-	l, original := newSyncLine(x), x.TempDir()
+	l := newSyncLine(x)
+	original := x.TempDir()
 	bytes := writeSmallFiles(x, original, x.scaled(10_000, 100))
 	took, _ := l.contestFirstSync(original, bytes, l.withSyncthing(ourSync, rsyncAndWait)...)
 	x.compareTimes(took, ourSync.name, rsyncAndWait.name, 1.3)
@@ -115,7 +118,8 @@ func writeTinyFiles(x *trial, root string, n int64) {
 
 // rowSyncTiny leaves out Syncthing, which takes more than ten minutes.
 func rowSyncTiny(x *trial) {
-	l, original := newSyncLine(x), x.TempDir()
+	l := newSyncLine(x)
+	original := x.TempDir()
 	count := x.scaled(100_000, 100)
 	writeTinyFiles(x, original, count)
 	took, _ := l.contestFirstSync(original, count*4*lab.KiB, ourSync, rsyncAndWait)
@@ -142,9 +146,11 @@ var edits = []struct {
 
 // rowSyncEdits counts the bytes that small changes to a large file send. Its times include waiting for the changes to be noticed.
 func rowSyncEdits(x *trial) {
-	l, original := newSyncLine(x), x.TempDir()
+	l := newSyncLine(x)
+	original := x.TempDir()
 	lab.WriteRandom(x, filepath.Join(original, "large"), x.scaled(256*lab.MiB, 8*lab.MiB), "large")
-	programs, sent := l.withSyncthing(ourSync, rsyncCompressed), map[[2]string]values{}
+	programs := l.withSyncthing(ourSync, rsyncCompressed)
+	sent := map[[2]string]values{}
 	var contenders []contender
 	for _, p := range programs {
 		contenders = append(contenders, contender{p.name, func(int) (all time.Duration) {
@@ -158,7 +164,8 @@ func rowSyncEdits(x *trial) {
 			lab.NoError(x, err)
 			for i, edit := range edits {
 				data = edit.change(data)
-				next, saved := filepath.Join(x.TempDir(), "next"), time.Now().Add(time.Duration(i+2)*time.Second).Truncate(time.Second)
+				next := filepath.Join(x.TempDir(), "next")
+				saved := time.Now().Add(time.Duration(i+2) * time.Second).Truncate(time.Second)
 				lab.NoError(x, errors.Join(os.WriteFile(next, data, 0o644), os.Chtimes(next, saved, saved)))
 				took, mib := l.measure(func() {
 					lab.NoError(x, os.Rename(next, from))
@@ -170,7 +177,8 @@ func rowSyncEdits(x *trial) {
 				})
 				lab.CheckSame(x, from, to)
 				key := [2]string{p.name, edit.name}
-				all, sent[key] = all+took, append(sent[key], mib)
+				all += took
+				sent[key] = append(sent[key], mib)
 			}
 			return all
 		}})
@@ -188,7 +196,8 @@ func rowSyncEdits(x *trial) {
 // time for an edit, and the time from the start until it is up to date.
 func rowSyncMillion(x *trial) {
 	const changes = 10 // because the kernel counts processor time in steps of 10 ms
-	l, original := newSyncLine(x), x.TempDir()
+	l := newSyncLine(x)
+	original := x.TempDir()
 	count := x.scaled(1_000_000, 300)
 	writeTinyFiles(x, original, count)
 	var peak, edit, start values
@@ -202,7 +211,8 @@ func rowSyncMillion(x *trial) {
 
 		annBefore, bobBefore := ann.daemon.CPU(x), bob.daemon.CPU(x)
 		for i := range changes {
-			local, text := fmt.Sprint("0/", i, ".txt"), fmt.Sprint("changed in round ", round)
+			local := fmt.Sprint("0/", i, ".txt")
+			text := fmt.Sprint("changed in round ", round)
 			ann.write(local, text)
 			bob.awaitText(local, text)
 		}

@@ -317,7 +317,8 @@ func watch(c *exec.Cmd, on func(lab.Event)) (commandResult, error) {
 		// Read the peak with each event, because it is not available after the process has exited. The last
 		// of ten events per second is printed just before that.
 		r.memory = max(r.memory, peakOf(c.Process.Pid))
-		r.events, r.last = append(r.events, e), e
+		r.events = append(r.events, e)
+		r.last = e
 		on(e)
 	}
 	if err = errors.Join(err, lines.Err(), c.Wait()); err != nil {

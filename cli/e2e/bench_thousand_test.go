@@ -45,12 +45,14 @@ func rowThousand(x *trial) {
 	began := time.Now()
 	var crowd []*lab.Process
 	for i := range homes {
-		task.First, task.Dir = i*task.Peers, x.TempDir()
+		task.First = i * task.Peers
+		task.Dir = x.TempDir()
 		name := fmt.Sprint("h", i)
 		crowd = append(crowd, start(inet.Home(name, lab.Router{Mapping: lab.Symmetric}).Host(name), "household", task))
 		result(crowd[i])
 	}
-	task.First, task.Peers = 0, homes*task.Peers
+	task.First = 0
+	task.Peers = homes * task.Peers
 	elsewhere := inet.Home("seeker", lab.Router{}).Host("seeker")
 	all := float64(task.Peers * task.Names)
 	joined := result(start(elsewhere, "await-names", task))
@@ -63,7 +65,8 @@ func rowThousand(x *trial) {
 
 	boot.End(x, syscall.SIGKILL)
 	server.Home = filepath.Join(x.TempDir(), "empty")
-	boot, began = server.Serve(x, "bootstrap"), time.Now()
+	boot = server.Serve(x, "bootstrap")
+	began = time.Now()
 	back := result(start(elsewhere, "await-names", task))
 	x.atMost("after a restart with an empty disk, back in", time.Since(began).Seconds(), 600, "s")
 	x.hardLimit("names that are not back", all-float64(back.Number("found")), 0, "")

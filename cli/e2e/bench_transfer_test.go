@@ -40,7 +40,9 @@ func link(sources ...*source) string {
 		if err != nil {
 			panic(err) // can't happen: the program has printed the ID
 		}
-		all.ID, all.Name, all.Kind = w.ID, w.Name, w.Kind
+		all.ID = w.ID
+		all.Name = w.Name
+		all.Kind = w.Kind
 		all.Peers = append(all.Peers, w.Peers...)
 	}
 	return all.String()
@@ -80,7 +82,8 @@ func rowGet(x *trial) {
 	path := filepath.Join(x.TempDir(), "film.mkv")
 	lab.WriteRandom(x, path, size, "film")
 	web := lab.StartWebServer(x, "", filepath.Dir(path))
-	ann, bob := x.share(path), lab.NewPeer(x, lab.Loopback...)
+	ann := x.share(path)
+	bob := lab.NewPeer(x, lab.Loopback...)
 	what := link(ann)
 	bob.RunPlain(x, "id") // creates the data directory
 

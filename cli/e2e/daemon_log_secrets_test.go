@@ -195,7 +195,7 @@ func TestLogsHoldNoSecrets(t *testing.T) {
 		}
 	}
 	for where, text := range map[string]string{"ann's stderr": annDaemon.Stderr.String(), "ben's log": string(text)} {
-		if !strings.Contains(text, "level=DEBUG") || !strings.Contains(text, "level=INFO") && !strings.Contains(text, "level=WARN") {
+		if !strings.Contains(text, "level=DEBUG") || (!strings.Contains(text, "level=INFO") && !strings.Contains(text, "level=WARN")) {
 			t.Errorf("%s does not hold all there is to tell:\n%s", where, text)
 		}
 	}

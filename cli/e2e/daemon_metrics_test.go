@@ -19,7 +19,8 @@ import (
 func TestMetricsOfADaemon(t *testing.T) {
 	t.Parallel()
 	const size = 3 << 20
-	sharer, getter := lab.NewPeer(t, lab.Loopback...), lab.NewPeer(t, lab.Loopback...)
+	sharer := lab.NewPeer(t, lab.Loopback...)
+	getter := lab.NewPeer(t, lab.Loopback...)
 	film := filepath.Join(sharer.Dir, "film.mkv")
 	lab.WriteRandom(t, film, size, "film")
 	log := filepath.Join(t.TempDir(), "log")

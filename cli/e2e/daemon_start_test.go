@@ -31,14 +31,16 @@ func TestStartAllocatesLittle(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	total, foreign := 0, 0
+	total := 0
+	foreign := 0
 	packages := regexp.MustCompile(`(?m)^init (\S+) .* (\d+) bytes`).FindAllSubmatch(out, -1)
 	for _, p := range packages {
 		n, err := strconv.Atoi(string(p[2]))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if total += n; !bytes.HasPrefix(p[1], []byte("github.com/p2pshare/")) {
+		total += n
+		if !bytes.HasPrefix(p[1], []byte("github.com/p2pshare/")) {
 			foreign++
 		}
 	}

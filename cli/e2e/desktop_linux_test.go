@@ -70,17 +70,21 @@ func (d *virtualDesktop) program(args ...string) []string {
 
 func (d *virtualDesktop) command(ctx context.Context, args ...string) *exec.Cmd {
 	c := lab.CommandIn(ctx, d.user.Netns, args...)
-	c.Dir, c.Env, c.WaitDelay = d.user.Dir, d.user.Env, 10*time.Second
+	c.Dir = d.user.Dir
+	c.Env = d.user.Env
+	c.WaitDelay = 10 * time.Second
 	c.Cancel = func() error { return c.Process.Signal(syscall.SIGTERM) }
 	return c
 }
 
 func (d *virtualDesktop) start(args ...string) *lab.Output {
-	c, out := d.command(d.Context(), args...), &lab.Output{}
+	c := d.command(d.Context(), args...)
+	out := &lab.Output{}
 	c.Stdout, c.Stderr = out, out
 	lab.NoError(d, c.Start())
 	d.Cleanup(func() {
-		if c.Wait(); d.Failed() {
+		c.Wait()
+		if d.Failed() {
 			d.Logf("%s:\n%s", args[0], out)
 		}
 	})

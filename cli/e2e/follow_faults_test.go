@@ -46,7 +46,8 @@ func TestFollowerSurvivesKills(t *testing.T) {
 		})
 		return files
 	}
-	had, mine := saved(), lab.Sums{}
+	had := saved()
+	mine := lab.Sums{}
 	f.daemon.End(t, os.Kill)
 	updateMax := 300 * time.Millisecond // from the start of the daemon
 	for kill := range kills {
@@ -58,7 +59,8 @@ func TestFollowerSurvivesKills(t *testing.T) {
 			path := slices.Sorted(maps.Keys(files))[random.IntN(len(files))]
 			lab.WriteRandom(t, filepath.Join(f.to, path), 10*lab.KiB, fmt.Sprint("mine ", kill))
 			now := saved()
-			mine[path], whole[now[path]] = now[path], true
+			whole[now[path]] = true
+			mine[path] = now[path]
 			if !containsSum(now, had[path]) {
 				delete(had, path) // the user has destroyed it
 			}
@@ -110,7 +112,8 @@ func (f *following) changeSome(t testing.TB, random *rand.Rand, round int) {
 	for i := range 1 + random.IntN(6) {
 		paths := slices.Sorted(maps.Keys(lab.ReadSums(t, f.from)))
 		path := filepath.Join(f.from, paths[random.IntN(len(paths))])
-		name, size := fmt.Sprintf("%d-%d.jpg", round, i), random.Int64N(600*lab.KiB)
+		name := fmt.Sprintf("%d-%d.jpg", round, i)
+		size := random.Int64N(600 * lab.KiB)
 		var err error
 		switch op := random.IntN(10); {
 		case op < 4:
@@ -157,7 +160,8 @@ func TestFollowerWaitsForItsDisk(t *testing.T) {
 		var out []byte
 		var err error
 		for deadline := time.Now().Add(lab.CommandMax); time.Now().Before(deadline); lab.Pause(t.Context(), lab.LookEvery) { // it may be busy for a moment
-			if out, err = exec.Command(args[0], args[1:]...).CombinedOutput(); err == nil {
+			out, err = exec.Command(args[0], args[1:]...).CombinedOutput()
+			if err == nil {
 				return
 			}
 		}

@@ -66,7 +66,8 @@ func (f *following) follow(t testing.TB, p *lab.Peer, to string) lab.Event {
 // agree waits until a followed directory has the files of the publisher. It returns the time that it took.
 func (f *following) agree(t testing.TB, to string, atMost time.Duration) time.Duration {
 	t.Helper()
-	began, want := time.Now(), lab.ReadSums(t, f.from)
+	began := time.Now()
+	want := lab.ReadSums(t, f.from)
 	for {
 		differ := lab.DifferentFiles(want, current(lab.ReadSums(t, to)))
 		took := time.Since(began)
@@ -167,9 +168,11 @@ func (f *following) sentBytes(t *testing.T) int64 {
 func TestFollowMovesOnlyDifferences(t *testing.T) {
 	testset.Long(t, "changes many large files")
 	t.Parallel()
-	size, files := int64(64*lab.MiB), 500
+	size := int64(64 * lab.MiB)
+	files := 500
 	if testset.Soak() {
-		size, files = lab.GiB, 10_000
+		size = lab.GiB
+		files = 10_000
 	}
 	const fileSize = 4 * lab.KiB
 	bob := lab.NewPeer(t, lab.Loopback...)
@@ -241,7 +244,10 @@ func TestFollowMovesOnlyDifferences(t *testing.T) {
 func TestFollowersSupplyEachOther(t *testing.T) {
 	t.Parallel()
 	hosts := lab.NewNetwork(t).LAN(4)
-	ann, bob, cat, dan := lab.NewLANPeer(t, hosts[0]), lab.NewLANPeer(t, hosts[1]), lab.NewLANPeer(t, hosts[2]), lab.NewLANPeer(t, hosts[3])
+	ann := lab.NewLANPeer(t, hosts[0])
+	bob := lab.NewLANPeer(t, hosts[1])
+	cat := lab.NewLANPeer(t, hosts[2])
+	dan := lab.NewLANPeer(t, hosts[3])
 	f := startFollowing(t, ann, bob, filepath.Join(bob.Dir, "photos"), "--max-up", "4M")
 	cat.Serve(t, "daemon")
 	catDir := filepath.Join(cat.Dir, "photos")
@@ -269,7 +275,9 @@ func TestFollowersSupplyEachOther(t *testing.T) {
 // not from the receiver.
 func TestPrivateDirectoryIsFollowedByItsReceiver(t *testing.T) {
 	t.Parallel()
-	ann, bob, cat := lab.NewPeer(t, lab.FixedLoopback(t)...), lab.NewPeer(t, lab.Loopback...), lab.NewPeer(t, lab.Loopback...)
+	ann := lab.NewPeer(t, lab.FixedLoopback(t)...)
+	bob := lab.NewPeer(t, lab.Loopback...)
+	cat := lab.NewPeer(t, lab.Loopback...)
 	from, to := filepath.Join(ann.Dir, "diary"), filepath.Join(bob.Dir, "diary")
 	lab.WriteTree(t, from, 20)
 	a, b := ann.Serve(t, "daemon"), bob.Serve(t, "daemon")

@@ -26,7 +26,10 @@ func TestBitRotIsFoundAndRepaired(t *testing.T) {
 	testset.Long(t, "takes half a minute")
 	flips, most, period, late := 20, int64(1<<20), 15*time.Second, 15*time.Second // the machine may be busy
 	if testset.Soak() {
-		flips, most, period, late = 100, 4<<20, 60*time.Second, 5*time.Second
+		flips = 100
+		most = 4 << 20
+		period = 60 * time.Second
+		late = 5 * time.Second
 	}
 	h := newHolders(t, holdersOptions{count: 3, grace: time.Minute, daemon: []string{"-v", "--scrub", period.String()}})
 	h.pinMany(flips*2/3, func() int64 { return 1 + h.sizes.Int64N(most) })

@@ -72,7 +72,8 @@ func (a *groupClient) pin(ctx context.Context, name string, expectAny bool) erro
 	op := operation{name: name, expect: was.value, value: a.history.next()}
 	expect := coord.Expect(was.index)
 	if expectAny {
-		op.expect, expect = anyway, coord.ExpectAny
+		op.expect = anyway
+		expect = coord.ExpectAny
 	}
 	return a.write(ctx, op, func(ctx context.Context) (uint64, error) {
 		return a.client.Pin(ctx, coord.PinOptions{Name: share.Name(name), ID: op.value.content(), Kind: coord.KindFile, Size: 1, Expect: expect})

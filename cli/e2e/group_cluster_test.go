@@ -296,7 +296,8 @@ func buildMutant(t testing.TB, more map[string]string, edits ...edit) string {
 		}
 		replace[filepath.Join(root, file)] = mutated
 	}
-	overlay, binary := filepath.Join(dir, "overlay.json"), filepath.Join(dir, "p2pshare")
+	overlay := filepath.Join(dir, "overlay.json")
+	binary := filepath.Join(dir, "p2pshare")
 	list, err := json.Marshal(map[string]any{"Replace": replace})
 	if err == nil {
 		err = os.WriteFile(overlay, list, 0o600)

@@ -82,7 +82,7 @@ func (f *diskFault) first(t *testing.T) time.Time {
 	}
 	for line := range strings.Lines(string(log)) {
 		fields := strings.Fields(line)
-		if len(fields) < 2 || !strings.Contains(line, "INJECTED") && !strings.Contains(line, "DELAYED") {
+		if len(fields) < 2 || (!strings.Contains(line, "INJECTED") && !strings.Contains(line, "DELAYED")) {
 			continue
 		}
 		seconds, err := strconv.ParseFloat(fields[1], 64)
@@ -111,9 +111,11 @@ func TestMemberWithFailingDiskExits(t *testing.T) {
 		{"fsync", "fsync,fdatasync"},
 		{"write", "pwrite64"},
 	}
-	rounds, atMost := 1, exitMaxBusy
+	rounds := 1
+	atMost := exitMaxBusy
 	if testset.Soak() {
-		rounds, atMost = 3, exitMax
+		rounds = 3
+		atMost = exitMax
 	}
 	all := newGroup(t, 3)
 	l := newLoad(t, all)

@@ -135,7 +135,8 @@ func (c *etcdCluster) leader(t testing.TB) *etcdMember {
 	var out []byte
 	var err error
 	for deadline := time.Now().Add(lab.CommandMax); time.Now().Before(deadline); {
-		if out, err = c.command(t, 10*time.Second, c.endpoints(), "-leader"); err == nil {
+		out, err = c.command(t, 10*time.Second, c.endpoints(), "-leader")
+		if err == nil {
 			client := strings.TrimSpace(string(out))
 			return c.members[slices.IndexFunc(c.members, func(m *etcdMember) bool { return m.client == client })]
 		}
@@ -255,7 +256,9 @@ func (r comparison) compareWrites(t testing.TB, etcd *etcdCluster, all []*member
 				t.Fatal(err)
 			}
 			ourCPU += daemonsCPU(t, all) - cpu
-			theirs, ours, ratios = append(theirs, put), append(ours, l.perSecond()), append(ratios, l.perSecond()/put)
+			theirs = append(theirs, put)
+			ours = append(ours, l.perSecond())
+			ratios = append(ratios, l.perSecond()/put)
 		}
 		each := time.Duration(r.rounds * run.writes)
 		t.Logf("%3d clients: %6.0f puts/s, etcd %6.0f, ratio %.2f (medians of %d rounds; ratios %.2f); processor time of the members for a put %v, etcd %v",

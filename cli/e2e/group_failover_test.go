@@ -115,7 +115,8 @@ func TestFailover(t *testing.T) {
 	}
 	report := func(what string, list []time.Duration) (median, worst time.Duration) {
 		slices.Sort(list)
-		median, worst = list[len(list)/2], list[len(list)-1]
+		median = list[len(list)/2]
+		worst = list[len(list)-1]
 		t.Logf("leader %s, %d times: min %v, median %v, max %v", what, len(list),
 			list[0].Round(time.Millisecond), median.Round(time.Millisecond), worst.Round(time.Millisecond))
 		return median, worst

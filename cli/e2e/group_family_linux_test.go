@@ -59,7 +59,8 @@ func TestFolderOutlivesItsLaptopInThreeHomes(t *testing.T) {
 	inet := lab.NewNetwork(t).Internet()
 	office, router := startStrictOffice(t, inet)
 	strict := inet.Home("ann", lab.Router{Mapping: lab.Symmetric})
-	nas, ann := newShellUser(t, inet.Home("nas", lab.Router{}).Host("nas")), newShellUser(t, strict.Host("ann"))
+	nas := newShellUser(t, inet.Home("nas", lab.Router{}).Host("nas"))
+	ann := newShellUser(t, strict.Host("ann"))
 	bob := newShellUser(t, office, "HTTPS_PROXY=http://bob:pass@"+router+":3128")
 	line := newShellUser(t, inet.PublicHost("server", "44.0.0.10")).Serve(t, "bootstrap", "--closed", "--listen", "443").Ready.Text("join")
 	start := func(u shellUser) *lab.Process {
@@ -75,7 +76,8 @@ func TestFolderOutlivesItsLaptopInThreeHomes(t *testing.T) {
 	nas.typeLine(0, "p2pshare group grant "+laptop.ID()+" admin")
 
 	ann.typeLine(0, makePapers+"; cp -a papers diary; cp -a tool key")
-	plain, sealed := ann.describeFiles(".", "papers tool"), ann.describeFiles(".", "diary key")
+	plain := ann.describeFiles(".", "papers tool")
+	sealed := ann.describeFiles(".", "diary key")
 	for _, what := range []string{"papers --hidden", "tool", "diary --hidden --sealed --recovery-file words", "key --sealed"} {
 		ann.expect(0, "p2pshare pin --wait "+what, "3 of 3 are verified: you can delete")
 	}
@@ -194,8 +196,11 @@ func TestNASDecidesAloneWhileLaptopsSleep(t *testing.T) {
 
 func TestAllScreensShowTheSameFindings(t *testing.T) {
 	t.Parallel()
-	hosts, disk := lab.NewNetwork(t).LAN(3), lab.SmallDisk(t, "tmpfs", 200)
-	ann, bob, nas := newShellUser(t, hosts[0]), newShellUser(t, hosts[1]), newShellUser(t, hosts[2])
+	hosts := lab.NewNetwork(t).LAN(3)
+	disk := lab.SmallDisk(t, "tmpfs", 200)
+	ann := newShellUser(t, hosts[0])
+	bob := newShellUser(t, hosts[1])
+	nas := newShellUser(t, hosts[2])
 	ann.Home = filepath.Join(disk, "home")
 	ann.Serve(t, "daemon")
 	leader, store := bob.Serve(t, "daemon"), nas.Serve(t, "daemon")
@@ -270,7 +275,10 @@ func TestWhatATypedWordMeans(t *testing.T) {
 func TestLastMemberIsEnoughToRestore(t *testing.T) {
 	t.Parallel()
 	hosts := lab.NewNetwork(t).LAN(4)
-	ann, bob, nas, fresh := newShellUser(t, hosts[0]), newShellUser(t, hosts[1]), newShellUser(t, hosts[2]), newShellUser(t, hosts[3])
+	ann := newShellUser(t, hosts[0])
+	bob := newShellUser(t, hosts[1])
+	nas := newShellUser(t, hosts[2])
+	fresh := newShellUser(t, hosts[3])
 	laptops := []*lab.Process{ann.Serve(t, "daemon"), bob.Serve(t, "daemon")}
 	store := nas.Serve(t, "daemon")
 	formFamilyGroup(t, ann.Peer, bob.Peer, nas.Peer)

@@ -44,9 +44,12 @@ func TestGroupWorksBetweenContinents(t *testing.T) {
 			}
 			formFamilyGroup(t, peers...)
 			readTerm := func() any { return runPlainly(t, peers[0], "group", "status")["term"] }
-			first, begun, pins := readTerm(), time.Now(), 0
-			for ; pins < len(peers) || testset.Soak() && time.Since(begun) < 10*time.Minute; pins++ {
-				p, name := peers[pins%len(peers)], fmt.Sprint("letter", pins)
+			first := readTerm()
+			begun := time.Now()
+			pins := 0
+			for ; pins < len(peers) || (testset.Soak() && time.Since(begun) < 10*time.Minute); pins++ {
+				p := peers[pins%len(peers)]
+				name := fmt.Sprint("letter", pins)
 				lab.WriteRandom(t, filepath.Join(p.Dir, name), lab.KiB, name)
 				runPlainly(t, p, "pin", name, "--wait")
 			}

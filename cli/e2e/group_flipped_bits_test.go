@@ -41,7 +41,8 @@ func flip(t *testing.T, path string, rng *rand.Rand) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	at, bit := rng.IntN(len(bytes.TrimRight(data, "\x00"))), rng.IntN(8)
+	at := rng.IntN(len(bytes.TrimRight(data, "\x00")))
+	bit := rng.IntN(8)
 	data[at] ^= 1 << bit
 	if err := os.WriteFile(path, data, 0o600); err != nil {
 		t.Fatal(err)
@@ -58,9 +59,13 @@ func TestMemberWithAFlippedBitHeals(t *testing.T) {
 	testset.Long(t, "takes some seconds")
 	all := newGroup(t, 3)
 	l := newLoad(t, all)
-	rounds, pins, atMost := 2, 100, lab.CommandMax
+	rounds := 2
+	pins := 100
+	atMost := lab.CommandMax
 	if testset.Soak() {
-		rounds, pins, atMost = 30, 70_000, healMax
+		rounds = 30
+		pins = 70_000
+		atMost = healMax
 	}
 	l.start(min(pins/10, 64), "flip")
 	l.awaitMore(t, pins, lab.CommandMax)

@@ -102,7 +102,8 @@ func newHolders(t testing.TB, o holdersOptions) *holders {
 	voters -= 1 - voters%2
 	awaitGroup(t, h.members[0], "its voters", func(g lab.Event) bool { return int(g.Number("voters_up")) == voters })
 	var err error
-	if h.use, err = control.Connect(t.Context(), h.writer.Home); err != nil {
+	h.use, err = control.Connect(t.Context(), h.writer.Home)
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(h.use.Close)
@@ -201,7 +202,8 @@ func (h *holders) summarize() (s pinSummary, err error) {
 		mine[p.id] = true
 	}
 	h.mu.Unlock()
-	s.least, s.lines = 1<<30, map[content.ID]groups.PinLine{}
+	s.least = 1 << 30
+	s.lines = map[content.ID]groups.PinLine{}
 	for p, err := range h.use.Pins(ctx, url.Values{"fresh": {"true"}}) {
 		if err != nil {
 			return s, err
@@ -210,7 +212,8 @@ func (h *holders) summarize() (s pinSummary, err error) {
 		if !mine[p.ID] {
 			continue
 		}
-		if s.all++; p.Health == "ok" {
+		s.all++
+		if p.Health == "ok" {
 			s.ok++
 		} else {
 			s.worst = p
@@ -236,8 +239,10 @@ func (h *holders) await(what string, atMost time.Duration, done func(pinSummary)
 	var failed error
 	for time.Since(start) < atMost {
 		s, err := h.summarize()
-		if failed = err; err == nil {
-			last, least = s, min(least, s.least)
+		failed = err
+		if err == nil {
+			last = s
+			least = min(least, s.least)
 			if done(s) {
 				return time.Since(start), least
 			}
@@ -268,7 +273,8 @@ func (h *holders) awaitStores(copies int) {
 	h.t.Helper()
 	var wrong []string
 	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); lab.Pause(h.t.Context(), 200*time.Millisecond) {
-		if wrong = h.compareStores(copies); len(wrong) == 0 {
+		wrong = h.compareStores(copies)
+		if len(wrong) == 0 {
 			return
 		}
 	}
@@ -387,7 +393,7 @@ func (h *holders) churn() (stop func() (pins, unpins int)) {
 		var mine []string
 		rng := rand.New(rand.NewPCG(7, 7))
 		for ctx.Err() == nil {
-			if len(mine) > 20 || len(mine) > 0 && rng.IntN(3) == 0 {
+			if len(mine) > 20 || (len(mine) > 0 && rng.IntN(3) == 0) {
 				i := rng.IntN(len(mine))
 				if h.unpin(ctx, mine[i]) == nil {
 					unpins++

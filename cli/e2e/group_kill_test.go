@@ -57,7 +57,8 @@ func (l *ledger) check(t testing.TB, c *cluster, when string) {
 	lost := 0
 	for name, v := range want {
 		if have[name] != v {
-			if lost++; lost <= 10 {
+			lost++
+			if lost <= 10 {
 				t.Errorf("%s: %s = %d was acknowledged, the group has %d", when, name, v, have[name])
 			}
 		}
@@ -97,9 +98,13 @@ const batchedWriters = 5 * writerCount
 func TestKill(t *testing.T) {
 	lab.ParallelIfShort(t)
 	testset.Long(t, "takes 15 s")
-	one, all, checkEvery := 5, 2, 5
+	one := 5
+	all := 2
+	checkEvery := 5
 	if testset.Soak() {
-		one, all, checkEvery = 200, 50, 25
+		one = 200
+		all = 50
+		checkEvery = 25
 	}
 	c := newCluster(t)
 	l := &ledger{acked: map[string]value{}}

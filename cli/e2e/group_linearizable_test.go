@@ -242,9 +242,12 @@ func (c *cluster) history(t testing.TB, nodes []*coord.Coord, number int, list [
 	}
 	var asks []func(context.Context)
 	for i := range writerCount + readerCount {
-		n, via, patience := nodes[i%len(nodes)], c.from(i), writerPatience
+		n := nodes[i%len(nodes)]
+		via := c.from(i)
+		patience := writerPatience
 		if i >= writerCount {
-			via, patience = via[:1], readerPatience
+			via = via[:1]
+			patience = readerPatience
 		}
 		a := newGroupClient(i, n, c.group, via, h, r.names, patience)
 		own := rand.New(rand.NewPCG(seed, uint64(i+1)))
@@ -292,7 +295,8 @@ func (c *cluster) staleReadHistory(t testing.TB, name string) *history {
 	var written string
 	retry(t, "a leader acknowledges a write", func(try int) bool {
 		os.Remove(held) // the leader may have changed because the machine is busy
-		old, written = c.leader(nil), fmt.Sprint(name, "-", try)
+		old = c.leader(nil)
+		written = fmt.Sprint(name, "-", try)
 		if err := os.WriteFile(held, []byte(strconv.Itoa(old.daemon.Cmd.Process.Pid)), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -328,11 +332,17 @@ func retry(t testing.TB, what string, do func(try int) bool) {
 func TestLinearizable(t *testing.T) {
 	lab.ParallelIfShort(t)
 	testset.Long(t, "takes 20 s")
-	runs, length, faultsMin := 1, time.Duration(0), 2
-	list, wrong := hunts, faultyReads[:0]
+	runs := 1
+	length := time.Duration(0)
+	faultsMin := 2
+	list := hunts
+	wrong := faultyReads[:0]
 	if testset.Soak() {
-		runs, length, faultsMin = 4, 25*time.Second, 40
-		list, wrong = faults, faultyReads
+		runs = 4
+		length = 25 * time.Second
+		faultsMin = 40
+		list = faults
+		wrong = faultyReads
 	}
 	c := newCluster(t)
 	nodes := c.nodes(4)

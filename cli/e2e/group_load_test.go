@@ -49,7 +49,10 @@ func newLoad(t *testing.T, all []*member) *load {
 // start starts concurrent clients, each of which prefers another member. They pin until end is called.
 func (l *load) start(clients int, prefix string) {
 	ctx, stop := context.WithCancel(context.Background())
-	l.stop, l.prefix, l.last, l.gap = stop, prefix, time.Now(), 0
+	l.stop = stop
+	l.prefix = prefix
+	l.last = time.Now()
+	l.gap = 0
 	for i := range clients {
 		at := i % len(l.via)
 		cl := l.coord.Client(l.group, slices.Concat(l.via[at:], l.via[:at])...)
@@ -89,7 +92,8 @@ func (l *load) pin(ctx context.Context, cl *coord.Client) {
 		return
 	}
 	l.acked = append(l.acked, name)
-	l.gap, l.last = max(l.gap, time.Since(l.last)), time.Now()
+	l.gap = max(l.gap, time.Since(l.last))
+	l.last = time.Now()
 }
 
 // ackedCount returns the number of acknowledged pins.
@@ -102,7 +106,8 @@ func (l *load) ackedCount() int {
 // awaitMore waits until count more pins are acknowledged, and returns how long that took.
 func (l *load) awaitMore(t *testing.T, count int, atMost time.Duration) time.Duration {
 	t.Helper()
-	start, from := time.Now(), l.ackedCount()
+	start := time.Now()
+	from := l.ackedCount()
 	for l.ackedCount() < from+count {
 		if time.Since(start) > atMost {
 			l.mu.Lock()

@@ -159,7 +159,8 @@ func (c largeGroup) awaitPins(t *testing.T, m *member, cl *coord.Client) coord.S
 	tick := time.NewTicker(askEvery)
 	defer tick.Stop()
 	for deadline := time.Now().Add(lab.CommandMax); time.Now().Before(deadline); <-tick.C {
-		if last, err = statusOf(t, cl); err == nil && last.Pins >= c.pins {
+		last, err = statusOf(t, cl)
+		if err == nil && last.Pins >= c.pins {
 			return last
 		}
 	}
@@ -181,7 +182,8 @@ func statusOf(t *testing.T, cl *coord.Client) (coord.Status, error) {
 func (c largeGroup) checkMemory(t *testing.T, when string, all ...*member) {
 	t.Helper()
 	for _, m := range all {
-		now, peak := m.daemon.Memory(t), m.daemon.MemoryPeak(t)
+		now := m.daemon.Memory(t)
+		peak := m.daemon.MemoryPeak(t)
 		t.Logf("%s: %s VmRSS %d MB, VmHWM %d MB", when, m.id[len(m.id)-4:], now/1e6, peak/1e6)
 		if peak > c.memoryMax {
 			t.Errorf("%s: %s had %d MB resident (VmHWM), want at most %d", when, m.id, peak/1e6, c.memoryMax/1e6)
@@ -259,7 +261,8 @@ func (c largeGroup) catchUp(t *testing.T, group coord.GroupID, writers []*writer
 	if lost != nil {
 		t.Errorf("writes were lost: %v", lost)
 	}
-	slowest, after := busy.quantile(1), c.awaitPins(t, leader, at)
+	slowest := busy.quantile(1)
+	after := c.awaitPins(t, leader, at)
 	if took > c.catchUpMax || slowest > c.writeMax || after.Term != before.Term || after.Leader != before.Leader {
 		problem = fmt.Sprintf("it took %v, a write %v; %s led in term %d, then %s in %d", took, slowest, before.Leader, before.Term, after.Leader, after.Term)
 	}

@@ -24,7 +24,8 @@ func TestPinListContinuesAfterFailure(t *testing.T) {
 	list[20] = "\n" + list[20] + "\r\nb3:" + strings.Repeat("0", 63) + "1" // content that nobody has
 	c := m.Command(t.Context(), "pin", "-", "--replicas", "1")
 	var stderr bytes.Buffer
-	c.Stdin, c.Stderr = strings.NewReader(strings.Join(list, "\n")), &stderr
+	c.Stdin = strings.NewReader(strings.Join(list, "\n"))
+	c.Stderr = &stderr
 	out, err := c.Output()
 	if code := c.ProcessState.ExitCode(); code != 3 {
 		t.Errorf("exit %d (%v), want 3, of the one that was not found\n%s", code, err, stderr.String())

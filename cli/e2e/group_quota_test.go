@@ -14,9 +14,15 @@ import (
 func TestQuotaIsNeverExceeded(t *testing.T) {
 	lab.ParallelIfShort(t)
 	testset.Long(t, "takes half a minute")
-	quota, text, size, count := int64(8<<20), "8M", int64(400<<10), 100
+	quota := int64(8 << 20)
+	text := "8M"
+	size := int64(400 << 10)
+	count := 100
 	if testset.Soak() {
-		quota, text, size, count = 1<<30, "1G", 20<<20, 256
+		quota = 1 << 30
+		text = "1G"
+		size = 20 << 20
+		count = 256
 	}
 	h := newHolders(t, holdersOptions{count: 3, grace: time.Minute, capacity: func(int) string { return text }})
 	most := func() (n int64) {

@@ -61,7 +61,9 @@ type registerState struct {
 var register = porcupine.Model{
 	Init: func() any { return registerState{value: unbound} },
 	Step: func(state, input, output any) (bool, any) {
-		is, op, out := state.(registerState), input.(operation), output.(outcome)
+		is := state.(registerState)
+		op := input.(operation)
+		out := output.(outcome)
 		met := op.expect == anyway || op.expect == is.value
 		switch {
 		case op.turn != 0:
@@ -82,7 +84,8 @@ var register = porcupine.Model{
 			i, known := at[name]
 			if !known {
 				i = len(parts)
-				at[name], parts = i, append(parts, nil)
+				at[name] = i
+				parts = append(parts, nil)
 			}
 			parts[i] = append(parts[i], op)
 		}
@@ -182,7 +185,8 @@ func (h *history) relevant() (ops []porcupine.Operation, unknown int) {
 func withoutRedundantReads(ops []porcupine.Operation) (kept []porcupine.Operation) {
 	began, ended := map[value]int{}, map[value]int{} // indices of these two reads in ops
 	for i, op := range ops {
-		v, read := op.Output.(outcome).value, op.Input.(operation).read
+		v := op.Output.(outcome).value
+		read := op.Input.(operation).read
 		if !read || v == unbound {
 			continue
 		}
@@ -194,7 +198,8 @@ func withoutRedundantReads(ops []porcupine.Operation) (kept []porcupine.Operatio
 		}
 	}
 	for i, op := range ops {
-		v, read := op.Output.(outcome).value, op.Input.(operation).read
+		v := op.Output.(outcome).value
+		read := op.Input.(operation).read
 		if !read || v == unbound || began[v] == i || ended[v] == i {
 			kept = append(kept, op)
 		}
@@ -208,7 +213,8 @@ func withoutRedundantReads(ops []porcupine.Operation) (kept []porcupine.Operatio
 func withEmptyReadsInOrder(ops []porcupine.Operation) (kept []porcupine.Operation) {
 	for _, part := range register.Partition(ops) {
 		slices.SortFunc(part, func(a, b porcupine.Operation) int { return cmp.Compare(a.Return, b.Return) })
-		turn, lastCall := 0, int64(math.MinInt64)
+		turn := 0
+		lastCall := int64(math.MinInt64)
 		for _, op := range part {
 			if request := op.Input.(operation); request.read && op.Output.(outcome).value == unbound {
 				if op.Call <= lastCall {
@@ -275,7 +281,8 @@ const contradictionShown = 20
 func operationsUntil(part []porcupine.Operation, i int) (known []porcupine.Operation) {
 	for _, op := range part[i+1:] {
 		if op.Call <= part[i].Return && !op.Input.(operation).read {
-			op.Output, op.Return = outcome{unknown: true}, math.MaxInt64
+			op.Output = outcome{unknown: true}
+			op.Return = math.MaxInt64
 			known = append(known, op)
 		}
 	}
@@ -337,9 +344,11 @@ func TestOrderOfEmptyReadsKeepsTheResult(t *testing.T) {
 			op := porcupine.Operation{Call: random.Int64N(30)}
 			op.Return = op.Call + random.Int64N(15)
 			if v := value(random.IntN(3) / 2); random.IntN(3) == 0 {
-				op.Input, op.Output = operation{expect: anyway, value: 1 - v}, outcome{}
+				op.Input = operation{expect: anyway, value: 1 - v}
+				op.Output = outcome{}
 			} else {
-				op.Input, op.Output = operation{read: true}, outcome{value: v}
+				op.Input = operation{read: true}
+				op.Output = outcome{value: v}
 			}
 			ops = append(ops, op)
 		}

@@ -21,9 +21,12 @@ var chaosSeed = flag.Uint64("chaos-seed", 0, "run TestCopiesConverge with this s
 func TestCopiesConverge(t *testing.T) {
 	lab.ParallelIfShort(t)
 	testset.Long(t, "takes a minute")
-	first, last, length := uint64(1), uint64(1), 10*time.Second
+	first := uint64(1)
+	last := uint64(1)
+	length := 10 * time.Second
 	if testset.Soak() {
-		last, length = 5, time.Minute
+		last = 5
+		length = time.Minute
 	}
 	if *chaosSeed > 0 {
 		first, last = *chaosSeed, *chaosSeed

@@ -24,10 +24,12 @@ func TestCopiesSurviveTwoMembers(t *testing.T) {
 	testset.Long(t, "takes half a minute")
 	lab.ParallelIfShort(t)
 	o := holdersOptions{count: 5, grace: 3 * time.Second, capacity: func(int) string { return "64M" }}
-	pins, atMost := 30, time.Minute
+	pins := 30
+	atMost := time.Minute
 	if testset.Soak() {
 		o = holdersOptions{count: 10, grace: 10 * time.Second, netns: true, capacity: func(int) string { return "2G" }}
-		pins, atMost = 2000, 15*time.Minute
+		pins = 2000
+		atMost = 15 * time.Minute
 	}
 	h := newHolders(t, o)
 	start := time.Now()

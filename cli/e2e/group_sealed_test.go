@@ -164,7 +164,8 @@ func TestSealedFile(t *testing.T) {
 // rowSealed compares the download of a sealed pin with that of an ordinary one. The only copies are at another
 // member.
 func rowSealed(x *trial) {
-	ann, bob := newMember(x), startMember(x)
+	ann := newMember(x)
+	bob := startMember(x)
 	ann.start(x, "--capacity", "1M")
 	ann.group(x, "create", "office")
 	bob.group(x, "join", ann.group(x, "invite").Text("token"))

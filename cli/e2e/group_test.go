@@ -66,7 +66,8 @@ func awaitGroup(t testing.TB, m *member, what string, ok func(lab.Event) bool) l
 	t.Helper()
 	var last lab.Event
 	for deadline := time.Now().Add(lab.CommandMax); time.Now().Before(deadline); lab.Pause(t.Context(), lab.LookEvery) {
-		if last = m.group(t, "status"); ok(last) {
+		last = m.group(t, "status")
+		if ok(last) {
 			return last
 		}
 	}
@@ -107,7 +108,7 @@ func (m *member) runWhenLed(t *testing.T, args ...string) lab.Result {
 	t.Helper()
 	for deadline := time.Now().Add(lab.CommandMax); ; lab.Pause(t.Context(), lab.LookEvery) {
 		r := m.RunPlain(t, args...)
-		if r.Code != 5 && r.Code != 8 || time.Now().After(deadline) {
+		if (r.Code != 5 && r.Code != 8) || time.Now().After(deadline) {
 			return r
 		}
 	}

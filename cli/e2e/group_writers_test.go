@@ -187,7 +187,8 @@ func write(ctx context.Context, clients []*coord.Client, inFlight, count int, ne
 		})
 	}
 	tasks.Wait()
-	total.took, total.writes = time.Since(began), len(total.latency)
+	total.took = time.Since(began)
+	total.writes = len(total.latency)
 	slices.Sort(total.latency)
 	return total, errors.Join(errs...)
 }

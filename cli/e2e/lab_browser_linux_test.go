@@ -23,7 +23,8 @@ func TestBrowsersCanBeControlled(t *testing.T) {
 	}
 	for name, start := range lab.Browsers {
 		t.Run(name, func(t *testing.T) {
-			v, downloads := start(t, inet.Home(name, lab.Router{}).Host(name), t.TempDir()), t.TempDir()
+			v := start(t, inet.Home(name, lab.Router{}).Host(name), t.TempDir())
+			downloads := t.TempDir()
 			v.SaveTo(downloads)
 			v.Open("file://" + page)
 			v.Await("the page", `document.querySelector('a')`)

@@ -241,7 +241,8 @@ func stopSender(t *testing.T, v lab.Browser, ann *lab.Peer) {
 // be refused before it begins. One that is under way must stop with the reason, and continue when there is
 // space again.
 func fillVisitorDisk(t *testing.T, v lab.Browser, ann *lab.Peer, disk string) {
-	films, photos := filepath.Join(ann.Dir, "films.tar"), filepath.Join(ann.Dir, "photos.tar")
+	films := filepath.Join(ann.Dir, "films.tar")
+	photos := filepath.Join(ann.Dir, "photos.tar")
 	if err := errors.Join(os.WriteFile(films, nil, 0o600), os.Truncate(films, 450*lab.MiB)); err != nil {
 		t.Fatal(err)
 	}

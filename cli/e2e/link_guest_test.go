@@ -15,7 +15,9 @@ func TestGuestSendsFilesByBrowser(t *testing.T) {
 	t.Parallel()
 	testset.Long(t, "takes a browser")
 	b := lab.StartChromium(t)
-	p, into, from := lab.NewPeer(t, "--no-lan"), t.TempDir(), t.TempDir()
+	p := lab.NewPeer(t, "--no-lan")
+	into := t.TempDir()
+	from := t.TempDir()
 	host := p.Start(t, "serve-link", "--receive", into, "--receive-max", "4M", "--address", "127.0.0.1")
 	link := host.Await(t, "the link", func(e lab.Event) bool { return e.Text("event") == "serving" }).Text("url")
 	var files []string
@@ -44,7 +46,8 @@ func TestGuestSendsFilesByBrowser(t *testing.T) {
 		t.Errorf("the directory holds %v, %v", all, err)
 	}
 	var wide bool
-	if b.Eval(`document.documentElement.scrollWidth > innerWidth`, &wide); wide {
+	b.Eval(`document.documentElement.scrollWidth > innerWidth`, &wide)
+	if wide {
 		t.Error("the page is wider than the phone")
 	}
 

@@ -34,7 +34,9 @@ func buildFlippingRelay(t *testing.T) string {
 		}
 	`, 1) + "\nvar flipped atomic.Bool\n"
 	dir := t.TempDir()
-	file, overlay, binary := filepath.Join(dir, "circuit.go"), filepath.Join(dir, "overlay.json"), filepath.Join(dir, "p2pshare")
+	file := filepath.Join(dir, "circuit.go")
+	overlay := filepath.Join(dir, "overlay.json")
+	binary := filepath.Join(dir, "p2pshare")
 	replace, err := json.Marshal(lab.Event{"Replace": lab.Event{original: file}})
 	if err != nil {
 		t.Fatal(err)

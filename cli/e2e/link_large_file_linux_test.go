@@ -36,7 +36,9 @@ func TestLargeFileInBrowsers(t *testing.T) {
 			v.Await("the offer", button("Download"))
 			v.Run(`globalThis.showSaveFilePicker = undefined`) // headless browsers have no dialog for it
 			before, cpu := lab.BrowserUsage(v)
-			sender, began, peak := send.CPU(t), time.Now(), int64(0)
+			sender := send.CPU(t)
+			began := time.Now()
+			peak := int64(0)
 			click(v, "Download")
 			for done := false; !done; {
 				select {

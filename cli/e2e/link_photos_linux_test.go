@@ -23,7 +23,9 @@ func TestLinkPageShowsPhotos(t *testing.T) {
 	hosts := lab.NewNetwork(t).LAN(2)
 	ann := lab.NewPeer(t, "--web-page", "https://share.example/")
 	ann.Netns = hosts[0]
-	site, downloads, photos := t.TempDir(), t.TempDir(), filepath.Join(ann.Dir, "photos")
+	site := t.TempDir()
+	downloads := t.TempDir()
+	photos := filepath.Join(ann.Dir, "photos")
 	err := errors.Join(page.Write(site), os.Mkdir(photos, 0o755))
 	for i := range 6 {
 		var photo bytes.Buffer

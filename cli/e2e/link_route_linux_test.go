@@ -87,7 +87,8 @@ func TestLinkFindsTheBestWay(t *testing.T) {
 	}
 	sender := func(ns, name string, args ...string) (path, link, lan string) {
 		p := lab.NewPeer(t, flags...)
-		p.Netns, path = ns, filepath.Join(p.Dir, name)
+		p.Netns = ns
+		path = filepath.Join(p.Dir, name)
 		lab.WriteRandom(t, path, size, name)
 		offered := p.Start(t, append([]string{"send", name, "--receivers", "20"}, args...)...).Await(t, "an offer", lab.OfKind("offered"))
 		return path, offered.Text("web_link"), offered.Text("link")

@@ -73,7 +73,8 @@ func TestPhoneSharesFilesWithAPairedComputer(t *testing.T) {
 	ann.Netns = hosts[0]
 	_, link, _ := strings.Cut(ann.Start(t, "receive", "--link").Await(t, "a code", lab.OfKind("offered")).Text("web_link"), "#")
 
-	site, photo := t.TempDir(), filepath.Join(t.TempDir(), "größe.jpg")
+	site := t.TempDir()
+	photo := filepath.Join(t.TempDir(), "größe.jpg")
 	lab.WriteRandom(t, photo, 3*lab.MiB, "photo")
 	if err := page.Write(site); err != nil {
 		t.Fatal(err)

@@ -75,11 +75,13 @@ func readExamples(path string) (all []example, err error) {
 	if err != nil {
 		return nil, err
 	}
-	inBlock, open := false, false // open is true if the following lines belong to the last example
+	inBlock := false
+	open := false // open is true if the following lines belong to the last example
 	section := ""
 	for i, line := range strings.Split(string(text), "\n") {
 		if strings.HasPrefix(line, "```") {
-			inBlock, open = !inBlock, false
+			inBlock = !inBlock
+			open = false
 			continue
 		}
 		place := fmt.Sprintf("%s:%d", filepath.Base(path), i+1)
@@ -182,7 +184,9 @@ func openShell(t *testing.T, netns, person string) *shell {
 func startShell(t *testing.T, c *exec.Cmd, netns, home string) *shell {
 	t.Helper()
 	master, slave := lab.OpenTerminal(t, 200)
-	c.Stdin, c.Stdout, c.Stderr = slave, slave, slave
+	c.Stdin = slave
+	c.Stdout = slave
+	c.Stderr = slave
 	c.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	err := c.Start()
 	slave.Close()
@@ -233,9 +237,12 @@ func (s *shell) play(t *testing.T, e example, real placeholders) {
 		s.Await(t, n, daemonReady)
 		return
 	}
-	text, ended, answered := "", false, false
+	text := ""
+	ended := false
+	answered := false
 	shown := 0 // number of lines of e.output that were found
-	deadline, repeatUntil := time.After(lab.CommandMax), time.Now().Add(time.Minute)
+	deadline := time.After(lab.CommandMax)
+	repeatUntil := time.Now().Add(time.Minute)
 	for {
 		raw, more := s.Shown.After(n)
 		text = strings.ReplaceAll(plainText(raw), s.home, "/home/"+e.person)

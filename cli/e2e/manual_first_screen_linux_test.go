@@ -47,7 +47,8 @@ func TestFirstScreenOfTheReadme(t *testing.T) {
 				add.output = append(add.output[:2], network.reach)
 			}
 			tmp := makeNewcomerFiles(t, nw)
-			first, second := openNewcomerShell(t, host, tmp), openNewcomerShell(t, host, tmp)
+			first := openNewcomerShell(t, host, tmp)
+			second := openNewcomerShell(t, host, tmp)
 
 			first.play(t, add, placeholders{})
 			checkDoctorAlone(t, second, network.problems)

@@ -16,7 +16,8 @@ func TestHelpShowsPagesInThePager(t *testing.T) {
 			c.Args = []string{c.Args[0], "help", "first-steps"} // help accepts no network flags
 			c.Env = append(c.Env, "PAGER="+pager)
 		})
-		code, shown := term.End(), term.Shown.String()
+		code := term.End()
+		shown := term.Shown.String()
 		if paged := strings.Contains(shown, "paged:First steps"); code != 0 || paged != strings.HasPrefix(pager, "sed") || !strings.Contains(shown, "First steps") {
 			t.Errorf("PAGER=%q: exit %d:\n%s", pager, code, shown)
 		}

@@ -77,7 +77,8 @@ func (r *recovery) follow(person, part string, words []string, output ...string)
 	}
 	e := r.examples[i]
 	r.typed = append(r.typed, e.command)
-	e.person, e.command = person, strings.NewReplacer(words...).Replace(e.command)
+	e.person = person
+	e.command = strings.NewReplacer(words...).Replace(e.command)
 	if len(e.output) == 0 {
 		e.output = output
 	}

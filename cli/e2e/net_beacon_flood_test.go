@@ -100,7 +100,8 @@ func floodRole() error {
 		if _, err := sender.WriteToUDPAddrPort(made[i%floodMade], target); err != nil {
 			continue // a queue is full
 		}
-		if sent++; sent == floodUnderWay {
+		sent++
+		if sent == floodUnderWay {
 			if err := say.Encode(lab.Event{"event": "flooding"}); err != nil {
 				return err
 			}
@@ -203,7 +204,8 @@ func TestFloodOfBeaconsIsHarmless(t *testing.T) {
 	}
 	flood.Await(t, "the flood", func(e lab.Event) bool { return e.Text("event") == "flooding" })
 	b := bob.Serve(t, "daemon")
-	isSeen, sees := a.AwaitNeighbor(t, b).Sub(b.Started), b.AwaitNeighbor(t, a).Sub(b.Started)
+	isSeen := a.AwaitNeighbor(t, b).Sub(b.Started)
+	sees := b.AwaitNeighbor(t, a).Sub(b.Started)
 	over := flood.Await(t, "the end of the flood", func(e lab.Event) bool { return e.Text("event") == "flooded" })
 	grown := a.Memory(t) - before
 	t.Logf("%d datagrams in %.2f s; new neighbor seen after %v, sees after %v; grown from %d KiB by %d KiB",
@@ -217,7 +219,8 @@ func TestFloodOfBeaconsIsHarmless(t *testing.T) {
 	for range soon {
 		from := a.CPU(t)
 		<-time.After(time.Second) // measurement window
-		if used = append(used, a.CPU(t)-from); used[len(used)-1] <= 3*lab.Tick {
+		used = append(used, a.CPU(t)-from)
+		if used[len(used)-1] <= 3*lab.Tick {
 			break
 		}
 	}

@@ -60,7 +60,9 @@ func (u shellUser) answerOnTerminal(question, line string, args ...string) strin
 func TestSharesRestInACafeUntilTheirUserAgrees(t *testing.T) {
 	t.Parallel()
 	w := newTown(t)
-	ann, bob, eve := w.newUser(t, w.home, "10"), w.newUser(t, w.home, "11"), w.newUser(t, w.cafe, "12")
+	ann := w.newUser(t, w.home, "10")
+	bob := w.newUser(t, w.home, "11")
+	eve := w.newUser(t, w.cafe, "12")
 	ann.typeLine(0, "for f in exit travels plain lan; do echo $f >$f.txt; done; p2pshare add --exit --lan-only exit.txt && p2pshare add --exit travels.txt")
 	daemon := ann.Serve(t, "daemon")
 	ann.typeLine(0, "p2pshare add plain.txt 2>screen && p2pshare add --lan-only lan.txt && ! grep 'any network' screen")
@@ -99,7 +101,9 @@ func TestLinkRestsWithItsShare(t *testing.T) {
 		t.Skip("needs curl")
 	}
 	w := newTown(t)
-	ann, bob, eve := w.newUser(t, w.home, "10"), w.newUser(t, w.home, "11"), w.newUser(t, w.cafe, "12")
+	ann := w.newUser(t, w.home, "10")
+	bob := w.newUser(t, w.home, "11")
+	eve := w.newUser(t, w.cafe, "12")
 	ann.Serve(t, "daemon")
 	ann.AddFile(t, "family.jpg")
 	download := func() string {
@@ -146,7 +150,8 @@ func TestSecondNetworkDoesNotGetTheSharesOfTheFirst(t *testing.T) {
 	ann.Serve(t, "daemon")
 	ann.AddFile(t, "family.jpg")
 
-	hotspot, eve := w.Hub("hotspot"), newShellUser(t, w.Host("eve"))
+	hotspot := w.Hub("hotspot")
+	eve := newShellUser(t, w.Host("eve"))
 	w.AddInterface(eve.Netns, "eth0", "10.5.0.3/24", hotspot)
 	w.AddInterface(ann.Netns, "usb0", "10.5.0.2/24", hotspot)
 	w.Run("ip", "-n", ann.Netns, "route", "append", "default", "via", "10.5.0.1", "dev", "usb0")
@@ -196,7 +201,8 @@ func TestJoinTakesNoShareOrDownloadFarUnasked(t *testing.T) {
 func TestPageAsksAboutRestingShares(t *testing.T) {
 	t.Parallel()
 	w := newTown(t)
-	laptop, eve := w.newUser(t, w.home, "10"), w.newUser(t, w.cafe, "12")
+	laptop := w.newUser(t, w.home, "10")
+	eve := w.newUser(t, w.cafe, "12")
 	laptop.Dir = makeShortDir(t, "ann")
 	ann := newOwner(t, lab.StartChromiumIn(t, laptop.Netns), habits[1], laptop.Peer, "ann-laptop")
 	laptop.AddFile(t, "family.jpg")

@@ -12,7 +12,10 @@ import (
 func TestFilesStayInTheirClosedNetwork(t *testing.T) {
 	t.Parallel()
 	hosts := lab.NewNetwork(t).LAN(4)
-	ann, work, club, eve := newShellUser(t, hosts[0]), newShellUser(t, hosts[1]), newShellUser(t, hosts[2]), newShellUser(t, hosts[3])
+	ann := newShellUser(t, hosts[0])
+	work := newShellUser(t, hosts[1])
+	club := newShellUser(t, hosts[2])
+	eve := newShellUser(t, hosts[3])
 	workLine := work.Serve(t, "bootstrap", "--closed").Ready.Text("join")
 	clubLine := club.Serve(t, "bootstrap", "--closed").Ready.Text("join")
 	daemon := ann.Serve(t, "daemon")

@@ -23,7 +23,8 @@ type shellUser struct {
 
 func newShellUser(t *testing.T, host string, env ...string) shellUser {
 	p := lab.NewPeer(t)
-	p.Netns, p.Env = host, env
+	p.Netns = host
+	p.Env = env
 	return shellUser{p, t}
 }
 
@@ -33,7 +34,8 @@ func (u shellUser) typeLine(wantCode int, line string) string {
 	ctx, cancel := context.WithTimeout(u.t.Context(), lab.CommandMax)
 	defer cancel()
 	c := lab.CommandIn(ctx, u.Netns, "bash", "-c", line)
-	c.Dir, c.Env = u.Dir, append(u.Command(ctx).Env, "P2PSHARE_HOME="+u.Home, "PATH="+filepath.Dir(lab.Program)+":"+os.Getenv("PATH"))
+	c.Env = append(u.Command(ctx).Env, "P2PSHARE_HOME="+u.Home, "PATH="+filepath.Dir(lab.Program)+":"+os.Getenv("PATH"))
+	c.Dir = u.Dir
 	screen, _ := c.CombinedOutput()
 	if code := c.ProcessState.ExitCode(); code != wantCode {
 		u.t.Fatalf("%s: exit %d, want %d\n%s", line, code, wantCode, screen)
@@ -71,7 +73,8 @@ func startStrictOffice(t *testing.T, inet *lab.Internet) (host, router string) {
 		}
 	}
 	office := inet.Home("office", lab.Router{})
-	host, router = office.Host("bob"), office.Address(1)
+	host = office.Host("bob")
+	router = office.Address(1)
 	inet.RunIn(office.Router, "nft", `table inet strict { counter blocked {}
 		chain through { type filter hook forward priority -20; ip daddr 44.0.0.0/8 counter name blocked drop; }; }`)
 	t.Cleanup(func() {
@@ -109,7 +112,8 @@ func TestClosedNetworkOfAServerAndTwoHomes(t *testing.T) {
 	office, router := startStrictOffice(t, inet)
 	home := inet.Home("ann", lab.Router{})
 	server := newShellUser(t, inet.PublicHost("server", "44.0.0.10"))
-	ann, bob := newShellUser(t, home.Host("ann")), newShellUser(t, office, "HTTPS_PROXY=http://bob:pass@"+router+":3128")
+	ann := newShellUser(t, home.Host("ann"))
+	bob := newShellUser(t, office, "HTTPS_PROXY=http://bob:pass@"+router+":3128")
 
 	boot := server.Serve(t, "bootstrap", "--closed", "--listen", "443", "-vv")
 	screen := server.expect(0, "p2pshare bootstrap --line", "open port 443 for TCP and UDP")
@@ -216,7 +220,8 @@ func TestProxiesCarryConnectionsToTheInternet(t *testing.T) {
 func TestChangedBootstrapIDIsReported(t *testing.T) {
 	t.Parallel()
 	hosts := lab.NewNetwork(t).LAN(2)
-	server, ann := newShellUser(t, hosts[0]), newShellUser(t, hosts[1], "P2PSHARE_NO_LAN=1")
+	server := newShellUser(t, hosts[0])
+	ann := newShellUser(t, hosts[1], "P2PSHARE_NO_LAN=1")
 	first := server.Serve(t, "bootstrap", "--listen", "4001")
 	line := first.Ready.Text("join")
 	ann.expect(0, line, "has answered")
@@ -263,7 +268,9 @@ func TestKeyIsNotPrintedIntoALog(t *testing.T) {
 func TestGetPassesOnOnlyItsDownload(t *testing.T) {
 	t.Parallel()
 	hosts := lab.NewNetwork(t).LAN(3)
-	ann, bob, carol := newShellUser(t, hosts[0]), newShellUser(t, hosts[1]), newShellUser(t, hosts[2])
+	ann := newShellUser(t, hosts[0])
+	bob := newShellUser(t, hosts[1])
+	carol := newShellUser(t, hosts[2])
 	annDaemon := ann.Serve(t, "daemon")
 	ann.AddFile(t, "app.tar")
 	bob.typeLine(0, "echo private > payslip.pdf; p2pshare add --exit payslip.pdf")

@@ -15,7 +15,9 @@ import (
 func TestBusyNeighborIsHeardOrNamed(t *testing.T) {
 	t.Parallel()
 	hosts := lab.NewNetwork(t).LAN(3)
-	ann, bob, cat := lab.NewLANPeer(t, hosts[0], "--alias", "ann"), lab.NewLANPeer(t, hosts[1]), lab.NewLANPeer(t, hosts[2])
+	ann := lab.NewLANPeer(t, hosts[0], "--alias", "ann")
+	bob := lab.NewLANPeer(t, hosts[1])
+	cat := lab.NewLANPeer(t, hosts[2])
 	a := ann.Serve(t, "daemon")
 	ann.AddFile(t, "talk.mp4")
 	lab.SeeEachOther(t, a, bob.Serve(t, "daemon"))
@@ -108,7 +110,9 @@ func TestReachNoticesABootstrapPeerWithoutPower(t *testing.T) {
 func TestNeighborIsFoundAmongManyInterfaces(t *testing.T) {
 	t.Parallel()
 	l := lab.NewNetwork(t)
-	hub, many, other := l.Hub("sw"), l.Host("many"), l.Host("other")
+	hub := l.Hub("sw")
+	many := l.Host("many")
+	other := l.Host("other")
 	var batch strings.Builder
 	for i := range 35 {
 		fmt.Fprintf(&batch, "link add br-%[1]d up type bridge\naddr add 172.20.%[1]d.1/24 dev br-%[1]d\n", i)

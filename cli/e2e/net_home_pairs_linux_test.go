@@ -94,7 +94,7 @@ func (p homePair) hasNoWay() bool {
 
 // hasOwnRow reports whether the table has a row for this direction alone.
 func (p homePair) hasOwnRow() bool {
-	return p.sender == p.receiver || p.has(ordinaryHome) && p.has(strictHome)
+	return p.sender == p.receiver || (p.has(ordinaryHome) && p.has(strictHome))
 }
 
 // pairGoal is how soon, and in how many of 20 tries, a pair must end well. The zero value demands nothing.
@@ -186,7 +186,8 @@ func (p homePair) try(t *testing.T, m *lab.Mainline, distance int, atMost time.D
 	settingUpTry.Lock()
 	defer endSetUp()
 	m = m.Within(t)
-	p.sender.Distance, p.receiver.Distance = distance, distance
+	p.sender.Distance = distance
+	p.receiver.Distance = distance
 	ann, _ := m.SettleWith(p.sender.Access, "--internet")
 	bob, _ := m.SettleWith(p.receiver.Access, "--internet")
 	send, code := sendPhotoFar(t, ann)
@@ -282,7 +283,8 @@ func (pt *pairTable) report(t *testing.T) {
 func (pt *pairTable) takeRow(p homePair) (name string, results []tryResult) {
 	pt.mu.Lock()
 	defer pt.mu.Unlock()
-	name, results = p.String(), pt.results[p]
+	name = p.String()
+	results = pt.results[p]
 	delete(pt.results, p)
 	if p.hasOwnRow() {
 		return name, results
@@ -314,7 +316,8 @@ func (p homePair) judgeRow(t *testing.T, name string, results []tryResult) strin
 	var median, worst time.Duration
 	if len(times) > 0 {
 		slices.Sort(times)
-		median, worst = times[len(times)/2], times[len(times)-1]
+		median = times[len(times)/2]
+		worst = times[len(times)-1]
 	}
 	line := fmt.Sprintf("| %s | %d | %d | %d | %s | %s |", name, len(results), arrived, told, formatSeconds(median), formatSeconds(worst))
 	if goal == (pairGoal{}) {

@@ -34,7 +34,8 @@ func TestServerRelaysOnAnIntranet(t *testing.T) {
 	server := newShellUser(t, nw.Host("server"))
 	var users []shellUser
 	for _, n := range []string{"1", "2"} { // the server does not route between them
-		hub, host := nw.Hub("hub"+n), nw.Host("host"+n)
+		hub := nw.Hub("hub" + n)
+		host := nw.Host("host" + n)
 		nw.AddInterface(server.Netns, "eth"+n, "10."+n+".0.1/24", hub)
 		nw.AddInterface(host, "eth0", "10."+n+".0.2/24", hub)
 		nw.RunIn(host, "ip", "route", "add", "default", "via", "10."+n+".0.1")
@@ -50,7 +51,8 @@ func TestServerRelaysOnAnIntranet(t *testing.T) {
 func TestLineWorksWithOneIPFamily(t *testing.T) {
 	t.Parallel()
 	inet := lab.NewNetwork(t).Internet()
-	server, ann := newShellUser(t, inet.PublicHost("server", "44.9.0.1")), newShellUser(t, inet.Home("ann", lab.Router{}).Host("ann"))
+	server := newShellUser(t, inet.PublicHost("server", "44.9.0.1"))
+	ann := newShellUser(t, inet.Home("ann", lab.Router{}).Host("ann"))
 	inet.RunIn(server.Netns, "ip", "addr", "add", "2a0f:9::1/64", "dev", "eth0")
 	line := server.Serve(t, "bootstrap", "--listen", "4001").Ready.Text("join")
 	ann.expect(0, line, `["44.9.0.1:4001", "[2a0f:9::1]:4001"]`)
@@ -103,8 +105,10 @@ func TestFirewallIsNamedBesideAKnownNeighbor(t *testing.T) {
 func TestDailyLimitOfARelayIsNamed(t *testing.T) {
 	t.Parallel()
 	inet := lab.NewNetwork(t).Internet()
-	online, strict := "P2PSHARE_BOOTSTRAP="+inet.StartBootstrap("--relay", "5M", "--relay-daily", "2M"), lab.Router{Mapping: lab.Symmetric}
-	ann, bob := newShellUser(t, inet.Home("ann", strict).Host("ann"), online), newShellUser(t, inet.Home("bob", strict).Host("bob"), online)
+	online := "P2PSHARE_BOOTSTRAP=" + inet.StartBootstrap("--relay", "5M", "--relay-daily", "2M")
+	strict := lab.Router{Mapping: lab.Symmetric}
+	ann := newShellUser(t, inet.Home("ann", strict).Host("ann"), online)
+	bob := newShellUser(t, inet.Home("bob", strict).Host("bob"), online)
 	ann.Serve(t, "daemon")
 	ann.typeLine(0, "head -c 6M /dev/urandom >film")
 	ann.awaitScreen("p2pshare add film", "anywhere")

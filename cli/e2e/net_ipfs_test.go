@@ -26,7 +26,9 @@ func TestHomesMeetThroughIPFS(t *testing.T) {
 		p.Netns = inet.Home(name, lab.Router{}).Host(name)
 		return p
 	}
-	ann, bob, carol := peerIn("ann"), peerIn("bob"), peerIn("carol")
+	ann := peerIn("ann")
+	bob := peerIn("bob")
+	carol := peerIn("carol")
 	publisher := ann.Serve(t, "daemon")
 	path := filepath.Join(ann.Dir, "talk.mp4")
 	lab.WriteRandom(t, path, 3*lab.MiB, "talk")
@@ -67,7 +69,7 @@ func TestHomesMeetThroughIPFS(t *testing.T) {
 		if r.Code == 0 {
 			break
 		}
-		if r.Code != 3 && r.Code != 7 || time.Now().After(deadline) {
+		if (r.Code != 3 && r.Code != 7) || time.Now().After(deadline) {
 			t.Fatalf("get: exit %d\n%s", r.Code, r.Stderr)
 		}
 	}

@@ -61,7 +61,8 @@ func TestPeerInJavaScript(t *testing.T) {
 	write := func(owner string) (paths, names []string) {
 		dir := t.TempDir()
 		for _, name := range []string{owner + ".bin", owner + ".empty", owner + ".dir"} {
-			paths, names = append(paths, filepath.Join(dir, name)), append(names, name)
+			paths = append(paths, filepath.Join(dir, name))
+			names = append(names, name)
 		}
 		lab.WriteRandom(t, paths[0], 1000*lab.KiB+1, owner)
 		lab.WriteRandom(t, paths[1], 0, "")

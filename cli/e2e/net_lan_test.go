@@ -67,7 +67,9 @@ func TestNeighborsSeeEachOtherAndPart(t *testing.T) {
 func TestNameIsFoundOnTheLAN(t *testing.T) {
 	t.Parallel()
 	hosts := lab.NewNetwork(t).LAN(3)
-	ann, bob, cat := lab.NewLANPeer(t, hosts[0], "--alias", "Ann's laptop"), lab.NewLANPeer(t, hosts[1]), lab.NewLANPeer(t, hosts[2])
+	ann := lab.NewLANPeer(t, hosts[0], "--alias", "Ann's laptop")
+	bob := lab.NewLANPeer(t, hosts[1])
+	cat := lab.NewLANPeer(t, hosts[2])
 	a := ann.Serve(t, "daemon")
 	b := bob.Serve(t, "daemon")
 	watch := bob.Start(t, "lan", "--watch")
@@ -140,7 +142,9 @@ func makeTwoNetworks(l *lab.Network, n int, both bool) (middle, hub2 string, sid
 func TestHostOnTwoNetworksIsFoundOnBoth(t *testing.T) {
 	t.Parallel()
 	middle, _, side1, side2 := makeTwoNetworks(lab.NewNetwork(t), 1, true)
-	ann, bob, cat := lab.NewLANPeer(t, middle), lab.NewLANPeer(t, side1[0]), lab.NewLANPeer(t, side2[0])
+	ann := lab.NewLANPeer(t, middle)
+	bob := lab.NewLANPeer(t, side1[0])
+	cat := lab.NewLANPeer(t, side2[0])
 	a := ann.Serve(t, "daemon")
 	b := bob.Serve(t, "daemon")
 	c := cat.Serve(t, "daemon")
@@ -162,7 +166,8 @@ func TestInterfaceIsUsedWhenItAppears(t *testing.T) {
 	t.Parallel()
 	l := lab.NewNetwork(t)
 	middle, hub2, _, side2 := makeTwoNetworks(l, 1, false)
-	ann, cat := lab.NewLANPeer(t, middle), lab.NewLANPeer(t, side2[0])
+	ann := lab.NewLANPeer(t, middle)
+	cat := lab.NewLANPeer(t, side2[0])
 	a := ann.Serve(t, "daemon")
 	c := cat.Serve(t, "daemon")
 	l.AddInterface(middle, "eth1", "10.78.0.1/24", hub2)
@@ -177,7 +182,10 @@ func TestLostInterfaceDoesNotAffectOthers(t *testing.T) {
 	t.Parallel()
 	l := lab.NewNetwork(t)
 	middle, _, side1, side2 := makeTwoNetworks(l, 2, true)
-	ann, bob, cat, dan := lab.NewLANPeer(t, middle), lab.NewLANPeer(t, side1[0]), lab.NewLANPeer(t, side2[0]), lab.NewLANPeer(t, side1[1])
+	ann := lab.NewLANPeer(t, middle)
+	bob := lab.NewLANPeer(t, side1[0])
+	cat := lab.NewLANPeer(t, side2[0])
+	dan := lab.NewLANPeer(t, side1[1])
 	a := ann.Serve(t, "daemon")
 	b := bob.Serve(t, "daemon")
 	c := cat.Serve(t, "daemon")
@@ -197,7 +205,9 @@ func TestLostInterfaceDoesNotAffectOthers(t *testing.T) {
 func TestPeersOfOneHostWithoutANetworkSeeEachOther(t *testing.T) {
 	t.Parallel()
 	host := lab.NewNetwork(t).Host("h")
-	ann, bob, cat := lab.NewLANPeer(t, host), lab.NewLANPeer(t, host), lab.NewLANPeer(t, host)
+	ann := lab.NewLANPeer(t, host)
+	bob := lab.NewLANPeer(t, host)
+	cat := lab.NewLANPeer(t, host)
 	a := ann.Serve(t, "daemon")
 	b := bob.Serve(t, "daemon")
 	lab.SeeEachOther(t, a, b)
@@ -208,7 +218,9 @@ func TestPeersOfOneHostWithoutANetworkSeeEachOther(t *testing.T) {
 func TestNeighborsWithoutIPv4(t *testing.T) {
 	t.Parallel()
 	hosts := lab.NewNetwork(t).LANOf(3, "fd00::%d/64")
-	ann, bob, cat := lab.NewLANPeer(t, hosts[0]), lab.NewLANPeer(t, hosts[1]), lab.NewLANPeer(t, hosts[2])
+	ann := lab.NewLANPeer(t, hosts[0])
+	bob := lab.NewLANPeer(t, hosts[1])
+	cat := lab.NewLANPeer(t, hosts[2])
 	a := ann.Serve(t, "daemon")
 	b := bob.Serve(t, "daemon")
 	lab.SeeEachOther(t, a, b)
@@ -321,7 +333,9 @@ func TestNoLANIsSilent(t *testing.T) {
 	for _, h := range hosts {
 		l.CountTraffic(h)
 	}
-	ann, bob, cat := lab.NewLANPeer(t, hosts[0], "--no-lan"), lab.NewLANPeer(t, hosts[1]), lab.NewLANPeer(t, hosts[2])
+	ann := lab.NewLANPeer(t, hosts[0], "--no-lan")
+	bob := lab.NewLANPeer(t, hosts[1])
+	cat := lab.NewLANPeer(t, hosts[2])
 	a := ann.Serve(t, "daemon")
 	ann.AddFile(t, "talk.mp4")
 	b := bob.Serve(t, "daemon")
@@ -337,7 +351,7 @@ func TestNoLANIsSilent(t *testing.T) {
 		if got, want := hasSocketOn(t, p, lanPort), p != a; got != want {
 			t.Errorf("--no-lan is %v, and a socket on port %d is %v", !want, lanPort, got)
 		}
-		if strings.Contains(p.Stderr.String(), "peer="+a.ID()) || p == a && strings.Contains(p.Stderr.String(), "neighbor") {
+		if strings.Contains(p.Stderr.String(), "peer="+a.ID()) || (p == a && strings.Contains(p.Stderr.String(), "neighbor")) {
 			t.Errorf("--no-lan, and yet a neighbor:\n%s", p.Stderr)
 		}
 	}

@@ -53,7 +53,8 @@ func TestMainlineFindsACode(t *testing.T) {
 		}
 	}
 	t.Log(times)
-	if slices.Sort(times); testset.Soak() && times[len(times)-2] > 10*time.Second {
+	slices.Sort(times)
+	if testset.Soak() && times[len(times)-2] > 10*time.Second {
 		t.Error("more than one try took longer than 10 s")
 	}
 }

@@ -52,7 +52,8 @@ func TestDownloadsContinueWhenMachinesMove(t *testing.T) {
 	near := n.Network.Hub("near")
 	for i, m := range gets {
 		m.get.Await(t, "some of the file", func(e lab.Event) bool { return e.Text("phase") == "fetching" && e.Number("done") > lab.MiB })
-		switch m.disturbed = time.Now(); m.name {
+		m.disturbed = time.Now()
+		switch m.name {
 		case "getter":
 			leave(m.here.Netns, 50+i)
 		case "sharer":

@@ -32,7 +32,8 @@ func TestPeersBehindNATsReachEachOther(t *testing.T) {
 	inet := lab.NewNetwork(t).Internet()
 	flags := []string{"--no-lan", "--bootstrap", inet.StartBootstrap("--relay", "10M")}
 	sharers := make([]*lab.Process, len(kinds))
-	givers, getters := make([]string, len(kinds)), make([]string, len(kinds))
+	givers := make([]string, len(kinds))
+	getters := make([]string, len(kinds))
 	for i, kind := range kinds {
 		ann := lab.NewPeer(t, flags...)
 		ann.Netns = inet.Home(fmt.Sprint("ann", i), kind).Host(fmt.Sprint("ann", i))
@@ -52,13 +53,15 @@ func TestPeersBehindNATsReachEachOther(t *testing.T) {
 				t.Run(fmt.Sprintf("%s to %s", sharer, getter), func(t *testing.T) {
 					t.Parallel() // they mostly wait for each other
 					want := strings.Fields(ways[row])[column]
-					way, took := "", time.Duration(0)
+					way := ""
+					took := time.Duration(0)
 					for range 3 { // on a busy machine, hole punching may fail because of bad timing
 						bob := lab.NewPeer(t, flags...)
 						bob.Netns = getters[column]
 						began := time.Now()
 						r := bob.Run(t, "get", fileOf(row))
-						way, took = connectionType(r), time.Since(began)
+						way = connectionType(r)
+						took = time.Since(began)
 						results[row][column] += fmt.Sprintf("%s %.1f s  ", way, took.Seconds())
 						if r.Code == 0 && (way == "direct" || way == want) && took <= meetMax {
 							return

@@ -31,7 +31,8 @@ func TestPrivateNetworkNeedsNoFlags(t *testing.T) {
 	if addr == "" {
 		t.Fatalf("no address of the bridge among %v", addrs)
 	}
-	ann, bob := lab.NewPeer(t, "--bootstrap", addr), lab.NewPeer(t, "--bootstrap", addr)
+	ann := lab.NewPeer(t, "--bootstrap", addr)
+	bob := lab.NewPeer(t, "--bootstrap", addr)
 	ann.Netns, bob.Netns = hosts[1], hosts[2]
 	path := filepath.Join(ann.Dir, "talk.mp4")
 	lab.WriteRandom(t, path, 3*lab.MiB, "talk")

@@ -13,7 +13,8 @@ func TestLinkNeedsNoBootstrapPeer(t *testing.T) {
 	t.Parallel()
 	lab.NeedNFT(t)
 	inet := lab.NewNetwork(t).Internet()
-	ann, bob := lab.NewPeer(t, "--no-lan", "--bootstrap", inet.StartBootstrap()), lab.NewPeer(t, "--no-lan")
+	ann := lab.NewPeer(t, "--no-lan", "--bootstrap", inet.StartBootstrap())
+	bob := lab.NewPeer(t, "--no-lan")
 	ann.Netns, bob.Netns = inet.Home("ann", lab.Router{}).Host("ann"), inet.Home("bob", lab.Router{}).Host("bob")
 
 	path := filepath.Join(ann.Dir, "talk.mp4")

@@ -27,7 +27,10 @@ var (
 func TestOneLineOnEachSideReachesOtherNetworks(t *testing.T) {
 	t.Parallel()
 	flags := append(slices.Clone(lab.Loopback), "--ipfs-peer", nodetest.IPFS(t))
-	ann, bob, carol, dave := lab.NewPeer(t, flags...), lab.NewPeer(t, flags...), lab.NewPeer(t, flags...), lab.NewPeer(t, flags...)
+	ann := lab.NewPeer(t, flags...)
+	bob := lab.NewPeer(t, flags...)
+	carol := lab.NewPeer(t, flags...)
+	dave := lab.NewPeer(t, flags...)
 	unchanged := func(*exec.Cmd) {}
 	lab.WriteRandom(t, filepath.Join(ann.Dir, "photo.jpg"), 10*lab.KiB, "photo")
 	send := ann.OnTerminal(t, 200, unchanged, "send", "photo.jpg")
@@ -75,7 +78,8 @@ func TestPhotoGoesFromHomeToHome(t *testing.T) {
 	attempts := 0
 	testset.MeasuredWithin(t, 10*time.Second, "a photo from home to home", func() time.Duration {
 		attempts++
-		ann, bob := settler(fmt.Sprint("ann", attempts)), settler(fmt.Sprint("bob", attempts))
+		ann := settler(fmt.Sprint("ann", attempts))
+		bob := settler(fmt.Sprint("bob", attempts))
 		lab.WriteRandom(t, filepath.Join(ann.Dir, "photo.jpg"), 3*lab.MiB, "photo")
 		send := ann.OnTerminal(t, 200, unchanged, "send", "photo.jpg")
 		code := typedCommand.FindStringSubmatch(send.Await(t, 0, reachNearby))[1]
@@ -101,7 +105,8 @@ func TestPhotoGoesFromHomeToHome(t *testing.T) {
 // with other addresses, their devices must find each other again.
 func TestSyncedFolderGoesFromHomeToHome(t *testing.T) {
 	t.Parallel()
-	settler, unchanged := lab.PeersInHomes(t), func(*exec.Cmd) {}
+	settler := lab.PeersInHomes(t)
+	unchanged := func(*exec.Cmd) {}
 	ann, bob := settler("ann"), settler("bob")
 	hers, his := filepath.Join(ann.Dir, "notes"), filepath.Join(bob.Dir, "notes")
 	if err := os.Mkdir(hers, 0o755); err != nil {

@@ -25,7 +25,10 @@ func TestRelayIsSharedFairly(t *testing.T) {
 		return p
 	}
 	hard := lab.Router{Mapping: lab.Symmetric}
-	ann, bob, cat, dan := at("ann", hard), at("bob", hard), at("cat", lab.Router{Mapping: lab.Symmetric, NoUDP: true}), at("dan", hard, "--no-relay")
+	ann := at("ann", hard)
+	bob := at("bob", hard)
+	cat := at("cat", lab.Router{Mapping: lab.Symmetric, NoUDP: true})
+	dan := at("dan", hard, "--no-relay")
 	lab.WriteRandom(t, filepath.Join(ann.Dir, "film.mkv"), 12*lab.MiB, "film")
 	lab.WriteRandom(t, filepath.Join(ann.Dir, "long.mkv"), 64*lab.MiB, "long")
 	ann.Serve(t, "add", "film.mkv", "long.mkv")
@@ -38,10 +41,12 @@ func TestRelayIsSharedFairly(t *testing.T) {
 		began := time.Now()
 		bobHad, catHad := readProgress(t, gets[0]), readProgress(t, gets[1])
 		gets[0].Await(t, "more bytes", func(e lab.Event) bool { return e.Number("done") > bobHad+4*lab.MiB })
-		bobGot, catGot := readProgress(t, gets[0])-bobHad, readProgress(t, gets[1])-catHad
+		bobGot := readProgress(t, gets[0]) - bobHad
+		catGot := readProgress(t, gets[1]) - catHad
 		took := time.Since(began)
 		lab.EndAll(t, syscall.SIGTERM, gets...)
-		part, carried := float64(bobGot)/float64(bobGot+catGot), float64(bobGot+catGot)/took.Seconds()/rate
+		part := float64(bobGot) / float64(bobGot+catGot)
+		carried := float64(bobGot+catGot) / took.Seconds() / rate
 		return fmt.Sprintf("%.2f and %.2f", part, carried), part >= 0.45 && part <= 0.55 && carried >= 0.85 && carried <= 1.05
 	})
 	gets := []*lab.Process{bob.Start(t, "get", "film.mkv"), cat.Start(t, "get", "film.mkv")}

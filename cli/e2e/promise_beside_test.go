@@ -45,7 +45,7 @@ func TestCommandsBesideEachOther(t *testing.T) {
 	for i, first := range runningCommands {
 		for j, second := range runningCommands {
 			isSimulated := !first.needsRealMachine() && !second.needsRealMachine()
-			if isSimulated || !testset.Soak() && !isUsualOrder(i, j) {
+			if isSimulated || (!testset.Soak() && !isUsualOrder(i, j)) {
 				continue
 			}
 			for _, ends := range []string{"first", "second"} {
@@ -56,7 +56,9 @@ func TestCommandsBesideEachOther(t *testing.T) {
 					other, check := second.start(d, "two")
 					remains := second
 					if ends == "second" {
-						ended, other, check, remains = other, ended, check1, first
+						ended, other = other, ended
+						check = check1
+						remains = first
 					}
 					d.interrupt(ended)
 					d.awaitPayslip(remains.shares)
@@ -73,7 +75,7 @@ func TestCommandsBesideEachOther(t *testing.T) {
 // isUsualOrder selects one order in which each pair of runningCommands starts, so that each command is sometimes the first
 // and sometimes the second. TESTS=soak also runs the other order.
 func isUsualOrder(first, second int) bool {
-	return first == 0 || first == second || second != 0 && (first < second) == ((first+second)%2 == 1)
+	return first == 0 || first == second || (second != 0 && (first < second) == ((first+second)%2 == 1))
 }
 
 // TestDaemonContinuesCommands tests promise 8 for a daemon that starts during a command.
@@ -111,7 +113,8 @@ func newDesk(t *testing.T) *desk {
 	d := &desk{Network: lab.NewNetwork(t), t: t}
 	ns := d.Host("desk")
 	d.ann, d.bob = lab.NewPeer(t), lab.NewPeer(t)
-	d.ann.Netns, d.bob.Netns = ns, ns
+	d.ann.Netns = ns
+	d.bob.Netns = ns
 	daemon := d.bob.Start(t, "daemon")
 	d.ann.Must(t, "add", "--exit", d.write(d.ann, "payslip"))
 	daemon.AwaitReady(t)

@@ -245,7 +245,7 @@ func saysNotFoundOnlyIfAllAnswered(t *testing.T, w *way) {
 	s := newScene(t, w)
 	ann := s.startDaemon(s.ann)
 	o := w.offer(s)
-	if got := w.askForMissing(s, "--peer", ann.addr); !strings.Contains(got.screen, "not found") || got.code != 3 && got.code != stillRuns {
+	if got := w.askForMissing(s, "--peer", ann.addr); !strings.Contains(got.screen, "not found") || (got.code != 3 && got.code != stillRuns) {
 		t.Errorf("everybody has answered, and the exit code is %d; want 3, and \"not found\":\n%s", got.code, got.screen)
 	}
 	w.end(s, o) // otherwise a command may start the peer again
@@ -337,7 +337,8 @@ func TestIncompleteArchiveIsNoDelivery(t *testing.T) {
 	s := newScene(t, bySend)
 	o := s.offer(`(http://\S+)`, "send", []string{"--link"})
 	s.openInBrowser(o.ticket) // waits until the files are read
-	gone, away := filepath.Join(s.ann.album(), "a.txt"), filepath.Join(s.ann.Dir, "a.txt")
+	gone := filepath.Join(s.ann.album(), "a.txt")
+	away := filepath.Join(s.ann.Dir, "a.txt")
 	s.check(os.Rename(gone, away))
 	if got := takeInBrowser(s, o.ticket); got.ok || !strings.Contains(got.screen, "a.txt") {
 		t.Errorf("the archive does not name the missing file:\n%s", got.screen)

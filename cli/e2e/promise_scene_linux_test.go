@@ -62,7 +62,8 @@ func newScene(t *testing.T, w *way) *scene {
 
 func (s *scene) newPerson() *person {
 	p := &person{Peer: lab.NewPeer(s.t)}
-	p.Netns, p.Env = s.host, []string{"HOME=" + p.Dir}
+	p.Netns = s.host
+	p.Env = []string{"HOME=" + p.Dir}
 	return p
 }
 
@@ -133,7 +134,8 @@ func (s *scene) offer(pattern, command string, flags []string) offered {
 // awaitText waits until a command has printed a match of the pattern, or has ended.
 func (s *scene) awaitText(p *lab.Process, pattern string) (found bool) {
 	s.t.Helper()
-	wanted, deadline := regexp.MustCompile(pattern), time.After(lab.CommandMax)
+	wanted := regexp.MustCompile(pattern)
+	deadline := time.After(lab.CommandMax)
 	for {
 		screen, more := p.Stderr.After(0)
 		if wanted.MatchString(screen) {
@@ -190,7 +192,8 @@ func (s *scene) stopAll() {
 		proc.Cmd.Process.Signal(os.Interrupt) // most have ended already
 		proc.AwaitEvents(s.t)
 	}
-	s.ann.daemon, s.bob.daemon = nil, nil
+	s.ann.daemon = nil
+	s.bob.daemon = nil
 }
 
 // write writes a file of a person's album.

@@ -288,7 +288,8 @@ func takeInBrowser(s *scene, link string) taken {
 		text, err := io.ReadAll(r)
 		s.check(err)
 		if f.Name == "p2pshare-missing-files.txt" {
-			got.ok, got.screen = false, string(text)
+			got.ok = false
+			got.screen = string(text)
 		} else if !f.Mode().IsDir() {
 			s.write(s.bob, f.Name, string(text), f.Mode())
 		}

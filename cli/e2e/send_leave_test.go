@@ -44,7 +44,8 @@ func leaveFiles(t *testing.T, p *lab.Peer, at *member, span string, args ...stri
 		t.Fatalf("send --leave: exit %d\n%s", r.Code, r.Stderr)
 	}
 	lab.CheckKinds(t, "the sender", r.Events, "offered", "sent")
-	offered, sent := r.Events[slices.IndexFunc(r.Events, lab.OfKind("offered"))], r.Events[len(r.Events)-1]
+	offered := r.Events[slices.IndexFunc(r.Events, lab.OfKind("offered"))]
+	sent := r.Events[len(r.Events)-1]
 	if offered["sealed"] != true || offered.Text("holder") != at.id || sent.Text("holder") != at.id || strings.Count(offered.Text("code"), "-") != 6 {
 		t.Fatalf("the sender reports %v and %v, want a long code and the holder %s", offered, sent, at.id)
 	}
@@ -93,7 +94,8 @@ func TestLeave(t *testing.T) {
 	nas := startHolder(t, "20M", ann, bob)
 	marker := make([]byte, 64)
 	rand.Read(marker)
-	name, text := "film-"+rand.Text()+".mp4", "text-"+rand.Text()
+	name := "film-" + rand.Text() + ".mp4"
+	text := "text-" + rand.Text()
 	path := filepath.Join(ann.Dir, name)
 	lab.WriteRandom(t, path, 3<<20, name)
 	data, err := os.ReadFile(path)
@@ -190,7 +192,8 @@ func lastError(r lab.Result) string {
 func TestLeaveInAGroup(t *testing.T) {
 	lab.ParallelIfShort(t)
 	testset.Long(t, "creates a group")
-	ann, bob := startMember(t), newMember(t)
+	ann := startMember(t)
+	bob := newMember(t)
 	ann.group(t, "create", "office")
 	bob.start(t, "--accept-left", "20M")
 	bob.group(t, "join", ann.group(t, "invite").Text("token"))

@@ -48,7 +48,8 @@ func TestSend(t *testing.T) {
 	})
 	t.Run("to a friend, and both daemons are killed", func(t *testing.T) {
 		t.Parallel()
-		ann, bob := ann(t, "--max-up", "512K"), bob(t, "--alias", "friend", "--inbox", "trusted")
+		ann := ann(t, "--max-up", "512K")
+		bob := bob(t, "--alias", "friend", "--inbox", "trusted")
 		bob.Flags = append(bob.Flags, "--folder", bob.Dir)
 		sendToFriend(t, ann, bob)
 	})
@@ -80,7 +81,8 @@ func sendMuch(t *testing.T, ann, bob *lab.Peer) {
 		lab.CheckSame(t, filepath.Join(ann.Dir, name), filepath.Join(bob.Dir, name))
 	}
 	code, events := send.AwaitEvents(t)
-	if lab.CheckKinds(t, "the sender", events, "taking", "delivered", "sent"); code != 0 {
+	lab.CheckKinds(t, "the sender", events, "taking", "delivered", "sent")
+	if code != 0 {
 		t.Errorf("send: exit %d\n%s", code, send.Stderr)
 	}
 }
@@ -111,7 +113,8 @@ func sendEarly(t *testing.T, ann, bob *lab.Peer) {
 	}
 	code, events = send.AwaitEvents(t)
 	// The test has the file open for writing, about which send warns.
-	if lab.CheckKinds(t, "the sender", events, "warning", "offered", "taking", "delivered", "sent"); code != 0 {
+	lab.CheckKinds(t, "the sender", events, "warning", "offered", "taking", "delivered", "sent")
+	if code != 0 {
 		t.Errorf("send: exit %d", code)
 	}
 }
@@ -124,10 +127,12 @@ func sendVanished(t *testing.T, ann, bob *lab.Peer) {
 		t.Fatal(err)
 	}
 	code, events := send.AwaitEvents(t)
-	if lab.CheckKinds(t, "the sender", events, "error"); code != 1 || !strings.Contains(send.Stderr.String(), "no such file") {
+	lab.CheckKinds(t, "the sender", events, "error")
+	if code != 1 || !strings.Contains(send.Stderr.String(), "no such file") {
 		t.Errorf("send: exit %d, want 1 because the file is gone\n%s", code, send.Stderr)
 	}
-	if code, _ = get.AwaitEvents(t); code != 7 || !strings.Contains(get.Stderr.String(), " stopped sending") {
+	code, _ = get.AwaitEvents(t)
+	if code != 7 || !strings.Contains(get.Stderr.String(), " stopped sending") {
 		t.Errorf("get: exit %d, want 7 because the sender stopped\n%s", code, get.Stderr)
 	}
 }
@@ -144,7 +149,8 @@ func sendGuessed(t *testing.T, ann, bob *lab.Peer) {
 	}
 	lab.NewLANPeer(t, bob.Netns).Must(t, "get", offered.Text("code"))
 	code, events := send.AwaitEvents(t)
-	if lab.CheckKinds(t, "the sender", events, "try", "try", "try", "taking", "delivered", "sent"); code != 0 {
+	lab.CheckKinds(t, "the sender", events, "try", "try", "try", "taking", "delivered", "sent")
+	if code != 0 {
 		t.Errorf("send: exit %d\n%s", code, send.Stderr)
 	}
 }
@@ -167,7 +173,8 @@ func sendTwice(t *testing.T, ann, bob *lab.Peer) {
 	cat.AwaitLines(t, func(e lab.Event) bool { return e.Text("state") == "delivered" }, "inbox")
 	lab.CheckSame(t, filepath.Join(ann.Dir, "a.bin"), filepath.Join(cat.Dir, "a.bin"))
 	code, events := send.AwaitEvents(t)
-	if lab.CheckKinds(t, "the sender", events, "taking", "delivered", "taking", "delivered", "sent"); code != 0 {
+	lab.CheckKinds(t, "the sender", events, "taking", "delivered", "taking", "delivered", "sent")
+	if code != 0 {
 		t.Errorf("send: exit %d\n%s", code, send.Stderr)
 	}
 }
@@ -210,7 +217,8 @@ func sendStopped(t *testing.T, ann, bob *lab.Peer) {
 func sendStdin(t *testing.T, ann, bob *lab.Peer) {
 	temp := t.TempDir()
 	c := ann.Command(t.Context(), slices.Concat([]string{"send", "-", "--name", "notes.txt"}, ann.Flags)...)
-	c.Stdin, c.Env = strings.NewReader("from a pipe\n"), append(c.Env, "TMPDIR="+temp)
+	c.Stdin = strings.NewReader("from a pipe\n")
+	c.Env = append(c.Env, "TMPDIR="+temp)
 	send := lab.StartProcess(t, c)
 	offered := send.Await(t, "an offer", lab.OfKind("offered"))
 	get := bob.Command(t.Context(), slices.Concat([]string{"get", offered.Text("code"), "-o", "-"}, bob.Flags)...)
@@ -251,12 +259,14 @@ func sendTo(t *testing.T, ann, bob *lab.Peer) {
 		}
 		code, events := send.AwaitEvents(t)
 		if op == "decline" {
-			if lab.CheckKinds(t, "the sender", events, "declined", "error"); code != 9 {
+			lab.CheckKinds(t, "the sender", events, "declined", "error")
+			if code != 9 {
 				t.Errorf("send: exit %d, want 9\n%s", code, send.Stderr)
 			}
 			continue
 		}
-		if lab.CheckKinds(t, "the sender", events, "taking", "delivered", "sent"); code != 0 {
+		lab.CheckKinds(t, "the sender", events, "taking", "delivered", "sent")
+		if code != 0 {
 			t.Errorf("send: exit %d\n%s", code, send.Stderr)
 		}
 		lab.CheckSame(t, filepath.Join(ann.Dir, "a.bin"), filepath.Join(bob.Dir, "a.bin"))

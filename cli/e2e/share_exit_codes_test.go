@@ -92,7 +92,8 @@ func TestFailuresHaveDifferentExitCodes(t *testing.T) {
 			if r.Code != fault.code || last.Text("reason") != fault.reason {
 				t.Errorf("exit %d, reason %q, want %d, %q\n%s", r.Code, last.Text("reason"), fault.code, fault.reason, r.Stderr)
 			}
-			sources, why := 0, ""
+			sources := 0
+			why := ""
 			for _, e := range r.Events {
 				if e.Text("event") == "source" {
 					sources++

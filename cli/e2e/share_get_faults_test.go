@@ -31,12 +31,15 @@ func TestDiskFillsInTheMiddleOfAGet(t *testing.T) {
 	testset.Long(t, "takes some seconds")
 	const size = 24 << 20
 	disk := lab.SmallDisk(t, "tmpfs", 40)
-	sharer, getter := lab.NewPeer(t, lab.Loopback...), lab.NewPeer(t, lab.Loopback...)
-	film, huge := filepath.Join(sharer.Dir, "film.mkv"), filepath.Join(sharer.Dir, "huge.mkv")
+	sharer := lab.NewPeer(t, lab.Loopback...)
+	getter := lab.NewPeer(t, lab.Loopback...)
+	film := filepath.Join(sharer.Dir, "film.mkv")
+	huge := filepath.Join(sharer.Dir, "huge.mkv")
 	lab.WriteRandom(t, film, size, "film")
 	lab.WriteRandom(t, huge, 48<<20, "huge")
 	serving := sharer.Serve(t, "daemon", "--max-up", "1M")
-	link, hugeLink := sharer.Must(t, "add", film).Text("link"), sharer.Must(t, "add", huge).Text("link")
+	link := sharer.Must(t, "add", film).Text("link")
+	hugeLink := sharer.Must(t, "add", huge).Text("link")
 	target := filepath.Join(disk, "film.mkv")
 	args := []string{"get", link, "-o", target, "--peer", serving.Addr(t)}
 
@@ -77,7 +80,8 @@ func TestSourceEditedInTheMiddleOfAGet(t *testing.T) {
 	t.Parallel()
 	testset.Long(t, "takes some seconds")
 	const size = 24 << 20
-	sharer, getter := lab.NewPeer(t, lab.Loopback...), lab.NewPeer(t, lab.Loopback...)
+	sharer := lab.NewPeer(t, lab.Loopback...)
+	getter := lab.NewPeer(t, lab.Loopback...)
 	film := filepath.Join(sharer.Dir, "film.mkv")
 	lab.WriteRandom(t, film, size, "film")
 	serving := sharer.Serve(t, "daemon", "--max-up", "1M")
@@ -131,7 +135,7 @@ func TestSourceEditedInTheMiddleOfAGet(t *testing.T) {
 func pauseMidway(t *testing.T, get, provider *lab.Process, size int64) (goOn func()) {
 	t.Helper()
 	at := get.Await(t, "some of the file", func(e lab.Event) bool {
-		return e.Text("phase") == "fetching" && e.Number("done") > 8*lab.MiB || e.Text("event") == "done"
+		return (e.Text("phase") == "fetching" && e.Number("done") > 8*lab.MiB) || e.Text("event") == "done"
 	})
 	if at.Text("event") == "done" || at.Number("done") > size-size/4 {
 		t.Fatal("the transfer was over before it could be disturbed")
@@ -187,7 +191,8 @@ func TestSourceEditedBesideAnother(t *testing.T) {
 	lab.WriteRandom(t, path, size, "film")
 	edited := filepath.Join(t.TempDir(), "film.mkv")
 	x.tool("cp", path, edited)
-	first, other := x.share(edited, "--max-up", "4M"), x.share(path, "--max-up", "4M")
+	first := x.share(edited, "--max-up", "4M")
+	other := x.share(path, "--max-up", "4M")
 	bob := lab.NewPeer(t, lab.Loopback...)
 	get := bob.Start(t, "get", link(first, other), "-o", "got")
 	goOn := pauseMidway(t, get, first.process, size)

@@ -159,7 +159,8 @@ func hostileProviderRole() error {
 
 func (p *hostileProvider) hash() error {
 	var err error
-	if p.file, err = os.Open(p.task.Path); err != nil {
+	p.file, err = os.Open(p.task.Path)
+	if err != nil {
 		return err
 	}
 	info, err := p.file.Stat()
@@ -198,7 +199,8 @@ func (p *hostileProvider) tell(_ context.Context, s network.Stream) error {
 		}
 		answer := map[string]any{"end": true}
 		if q.Op == "haves" && q.ID == p.id.String() {
-			answer["size"], answer["all"] = p.size, true
+			answer["size"] = p.size
+			answer["all"] = true
 		}
 		if err := say.Encode(answer); err != nil {
 			return err
@@ -210,7 +212,8 @@ func (p *hostileProvider) tell(_ context.Context, s network.Stream) error {
 // serve responds to each request before it reads the next one.
 func (p *hostileProvider) serve(_ context.Context, s network.Stream) error {
 	in, out := bufio.NewReader(s), bufio.NewWriterSize(s, 256*lab.KiB)
-	head, payload := make([]byte, frameHeaderLen), make([]byte, requestPayloadMax)
+	head := make([]byte, frameHeaderLen)
+	payload := make([]byte, requestPayloadMax)
 	for {
 		if in.Buffered() == 0 {
 			if err := out.Flush(); err != nil {
@@ -334,7 +337,8 @@ func openStreamsRole() error {
 		return err
 	}
 	defer h.Close()
-	ctx, say := context.Background(), json.NewEncoder(os.Stdout)
+	ctx := context.Background()
+	say := json.NewEncoder(os.Stdout)
 	if err := say.Encode(lab.Event{"event": "ready", "peer_id": h.ID()}); err != nil {
 		return err
 	}

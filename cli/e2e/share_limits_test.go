@@ -16,7 +16,8 @@ import (
 func TestLimitsChangeMidway(t *testing.T) {
 	t.Parallel()
 	const rate, size = 64 << 10, 12 << 20
-	sharer, getter := lab.NewPeer(t, lab.Loopback...), lab.NewPeer(t, lab.Loopback...)
+	sharer := lab.NewPeer(t, lab.Loopback...)
+	getter := lab.NewPeer(t, lab.Loopback...)
 	film := filepath.Join(sharer.Dir, "film.mkv")
 	lab.WriteRandom(t, film, size, "film")
 	serving := sharer.Serve(t, "daemon", "--max-up", fmt.Sprint(rate))
@@ -40,9 +41,11 @@ func TestLimitsChangeMidway(t *testing.T) {
 // %; otherwise 2 s and 15 %.
 func TestLimitsOfProcesses(t *testing.T) {
 	testset.Long(t, "takes some seconds")
-	length, tolerance := 2*time.Second, 0.15
+	length := 2 * time.Second
+	tolerance := 0.15
 	if testset.Soak() {
-		length, tolerance = 5*time.Second, 0.05
+		length = 5 * time.Second
+		tolerance = 0.05
 	}
 	const rate = 8 << 20
 	sharer := lab.NewPeer(t, lab.Loopback...)
@@ -63,7 +66,8 @@ func TestLimitsOfProcesses(t *testing.T) {
 				return false
 			}
 			if begin.IsZero() {
-				begin, first = time.Now(), e.Number("done")
+				begin = time.Now()
+				first = e.Number("done")
 			}
 			last = e.Number("done")
 			return time.Since(begin) >= length

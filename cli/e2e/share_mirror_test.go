@@ -180,7 +180,8 @@ func TestMirrors(t *testing.T) {
 	t.Parallel()
 	testset.Long(t, "takes some seconds")
 	const size = 48 * lab.MiB
-	sharer, getter := lab.NewPeer(t, lab.Loopback...), lab.NewPeer(t, lab.Loopback...)
+	sharer := lab.NewPeer(t, lab.Loopback...)
+	getter := lab.NewPeer(t, lab.Loopback...)
 	path := filepath.Join(sharer.Dir, "film.mkv")
 	lab.WriteRandom(t, path, size, "mirrors")
 	serving := sharer.Serve(t, "add", path)
@@ -217,7 +218,8 @@ func TestMirrors(t *testing.T) {
 	if got := fmt.Sprint(done["corrupt_mirrors"]); got != fmt.Sprintf("[%s]", liar.URL) {
 		t.Errorf("corrupt_mirrors = %s, want the liar's URL", got)
 	}
-	fromPeer, fromMirror := bytesFrom(done, serving.ID()), bytesFrom(done, good)
+	fromPeer := bytesFrom(done, serving.ID())
+	fromMirror := bytesFrom(done, good)
 	if fromPeer == 0 || fromMirror == 0 || fromPeer+fromMirror != size {
 		t.Errorf("the peer gave %d bytes and the mirror %d, want both some and %d in all: %v", fromPeer, fromMirror, size, done["sources"])
 	}

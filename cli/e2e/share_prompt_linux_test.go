@@ -90,7 +90,8 @@ func TestGetAsksWhichFileIsMeant(t *testing.T) {
 			t.Parallel()
 			p := lab.NewPeer(t, flags...)
 			term := p.OnTerminal(t, test.columns, same, "get", "report.txt")
-			number, seen := 0, 0 // seen is the length of the output before the last answer
+			number := 0
+			seen := 0 // seen is the length of the output before the last answer
 			for i, answer := range test.answers {
 				text := checkEscaped(t, term.Await(t, seen, question))
 				if i == 0 {
@@ -123,7 +124,7 @@ func TestGetAsksWhichFileIsMeant(t *testing.T) {
 				t.Errorf("the table is shown %d times:\n%s", rows, text)
 			}
 			got, err := os.ReadFile(filepath.Join(p.Dir, "report.txt"))
-			if test.gets && (err != nil || string(got) != "content 0") || !test.gets && err == nil {
+			if (test.gets && (err != nil || string(got) != "content 0")) || (!test.gets && err == nil) {
 				t.Errorf("report.txt holds %q, %v", got, err)
 			}
 		})

@@ -102,7 +102,8 @@ func TestAddAsksBeforeItWidensOrTakesAName(t *testing.T) {
 func TestSecondStepsBetweenNeighbors(t *testing.T) {
 	t.Parallel()
 	hosts := lab.NewNetwork(t).LAN(2)
-	ann, bob := newShellUser(t, hosts[0], "P2PSHARE_INBOX=off"), newShellUser(t, hosts[1])
+	ann := newShellUser(t, hosts[0], "P2PSHARE_INBOX=off")
+	bob := newShellUser(t, hosts[1])
 	lab.SeeEachOther(t, ann.Serve(t, "daemon", "-v", "--alias", "ann/laptop"), bob.Serve(t, "daemon", "-v"))
 	ann.typeLine(0, "mkdir Album; echo 1 >Album/a; echo 2 >Album/b; p2pshare add Album")
 	bob.typeLine(0, "p2pshare ls ann/laptop/Album && p2pshare get ann/laptop/Album/a Album/b -o new/ && cat new/a new/b")

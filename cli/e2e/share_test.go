@@ -23,19 +23,25 @@ func TestFivePeers(t *testing.T) {
 	t.Parallel()
 	boot := lab.NewPeer(t, lab.Loopback...).Serve(t, "bootstrap")
 	flags := append([]string{"--bootstrap", boot.Addr(t)}, lab.Loopback...)
-	ann, bob, cat, dan := lab.NewPeer(t, flags...), lab.NewPeer(t, flags...), lab.NewPeer(t, flags...), lab.NewPeer(t, flags...)
+	ann := lab.NewPeer(t, flags...)
+	bob := lab.NewPeer(t, flags...)
+	cat := lab.NewPeer(t, flags...)
+	dan := lab.NewPeer(t, flags...)
 
 	const large = 160 * lab.MiB // more than the memory that any peer may use
 	sizes := []int64{0, 1, 1023, 1024, 1025, lab.ChunkGroup - 1, lab.ChunkGroup, lab.ChunkGroup + 1, 8*lab.MiB + 7}
 	if !testset.Quick() {
 		sizes = append(sizes, large)
 	}
-	annArgs, bobArgs := []string{"add"}, []string{"add"}
+	annArgs := []string{"add"}
+	bobArgs := []string{"add"}
 	for i, size := range sizes {
 		name := strconv.FormatInt(size, 10) + ".bin"
-		sharer, args := ann, &annArgs
+		sharer := ann
+		args := &annArgs
 		if i%2 == 1 {
-			sharer, args = bob, &bobArgs
+			sharer = bob
+			args = &bobArgs
 		}
 		lab.WriteRandom(t, filepath.Join(sharer.Dir, name), size, name)
 		*args = append(*args, name)

@@ -41,7 +41,8 @@ func changeTransfer(t *testing.T, p *lab.Peer, op, id string) lab.Event {
 func TestTransfersArePausedAndResumed(t *testing.T) {
 	t.Parallel()
 	testset.Long(t, "takes some seconds")
-	sharer, getter := lab.NewPeer(t, lab.Loopback...), lab.NewPeer(t, lab.Loopback...)
+	sharer := lab.NewPeer(t, lab.Loopback...)
+	getter := lab.NewPeer(t, lab.Loopback...)
 	film := filepath.Join(sharer.Dir, "film.mkv")
 	lab.WriteRandom(t, film, 12<<20, "film")
 	serving := sharer.Serve(t, "daemon", "--max-up", "512K")
@@ -117,7 +118,8 @@ func TestTransfersArePausedAndResumed(t *testing.T) {
 // TestGetIncludeFetchesOnlyThat downloads a part of a directory.
 func TestGetIncludeFetchesOnlyThat(t *testing.T) {
 	t.Parallel()
-	sharer, getter := lab.NewPeer(t, lab.Loopback...), lab.NewPeer(t, lab.Loopback...)
+	sharer := lab.NewPeer(t, lab.Loopback...)
+	getter := lab.NewPeer(t, lab.Loopback...)
 	tree := filepath.Join(sharer.Dir, "tree")
 	for _, dir := range []string{"keep", "leave"} {
 		if err := os.MkdirAll(filepath.Join(tree, dir), 0o755); err != nil {

@@ -16,7 +16,8 @@ import (
 // Downloads by name must return the current content.
 func TestWatchedDirectoryIsUpToDate(t *testing.T) {
 	t.Parallel()
-	sharer, getter := lab.NewPeer(t, lab.Loopback...), lab.NewPeer(t, lab.Loopback...)
+	sharer := lab.NewPeer(t, lab.Loopback...)
+	getter := lab.NewPeer(t, lab.Loopback...)
 	tree := filepath.Join(sharer.Dir, "tree")
 	lab.WriteTree(t, tree, 100)
 	daemon := sharer.Serve(t, "daemon")
@@ -42,7 +43,7 @@ func TestWatchedDirectoryIsUpToDate(t *testing.T) {
 	}
 	for deadline := time.Now().Add(lab.CommandMax); ; lab.Pause(t.Context(), lab.LookEvery) {
 		_, w := listed()
-		if w["running"] == true && w.Text("scanned") != "" && (runtime.GOOS != "linux" || w["events"] == true && w.Text("problem") == "") {
+		if w["running"] == true && w.Text("scanned") != "" && (runtime.GOOS != "linux" || (w["events"] == true && w.Text("problem") == "")) {
 			break
 		}
 		if time.Now().After(deadline) {

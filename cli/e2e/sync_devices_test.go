@@ -60,7 +60,8 @@ func (d *syncDevice) turnOff(sig os.Signal) {
 func joinDevices(all ...*syncDevice) {
 	for i, d := range all {
 		d.t.Helper()
-		if d.turnOn(); i == 0 {
+		d.turnOn()
+		if i == 0 {
 			continue
 		}
 		inviter := all[i-1]
@@ -171,7 +172,8 @@ func describeDevices(all []*syncDevice) (text string) {
 // describeUnrest returns why the devices do not yet agree that nothing is left to do, or "".
 func describeUnrest(all ...*syncDevice) string {
 	for _, d := range all {
-		s, current := d.readStatus(), 0
+		s := d.readStatus()
+		current := 0
 		for _, other := range s.Devices {
 			if other.Current {
 				current++

@@ -38,7 +38,8 @@ func runSyncSeeds(t *testing.T, rounds, steps int, run func(*synclab.World)) {
 		lab.NoError(t, err)
 		t.Run("seed "+text, func(t *testing.T) {
 			t.Parallel()
-			nas, history := newSyncMachine(t, "nas"), filepath.Join(t.ArtifactDir(), "history")
+			nas := newSyncMachine(t, "nas")
+			history := filepath.Join(t.ArtifactDir(), "history")
 			if i == 0 {
 				nas.Binary = os.Getenv(lab.EarlierVariable)
 			}

@@ -31,7 +31,8 @@ func newSyncMachine(t *testing.T, name string) *syncMachine {
 	artifact := filepath.Join(t.ArtifactDir(), name)
 	m := &syncMachine{disk: lab.SmallDisk(t, "tmpfs", machineDiskMiB), homeDisk: lab.SmallDisk(t, "tmpfs", machineDiskMiB), log: artifact + ".log"}
 	m.syncDevice = newSyncDevice(t, name, lab.NewPeer(t, lab.FixedLoopback(t)...))
-	m.folder, m.Home = filepath.Join(m.disk, "notes"), filepath.Join(m.homeDisk, "home")
+	m.folder = filepath.Join(m.disk, "notes")
+	m.Home = filepath.Join(m.homeDisk, "home")
 	m.Env = append(m.Env, "P2PSHARE_LOG_FILE="+m.log)
 	t.Cleanup(func() {
 		if t.Failed() {
@@ -90,7 +91,8 @@ func (m *syncMachine) HaltAtStep(n int, within time.Duration, done <-chan struct
 		case <-time.After(50 * time.Microsecond):
 		}
 		if now := m.measureState(); now != size {
-			size, n = now, n-1
+			size = now
+			n--
 		}
 		if n == 0 {
 			return m.Halt()

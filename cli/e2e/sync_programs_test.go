@@ -29,7 +29,8 @@ func needProgram(t testing.TB, name string) {
 func (d *syncDevice) runInFolder(args ...string) string {
 	d.t.Helper()
 	c := exec.Command(args[0], args[1:]...)
-	c.Dir, c.Env = d.folder, append(os.Environ(), "GIT_CONFIG_GLOBAL="+os.DevNull, "GIT_CONFIG_NOSYSTEM=1")
+	c.Env = append(os.Environ(), "GIT_CONFIG_GLOBAL="+os.DevNull, "GIT_CONFIG_NOSYSTEM=1")
+	c.Dir = d.folder
 	out, err := c.CombinedOutput()
 	if err != nil {
 		d.t.Fatalf("%s: %q: %v: %s", d.name, args, err, out)
@@ -58,7 +59,8 @@ func TestSyncKeepsGitWorking(t *testing.T) {
 	git(ann, "init", "-b", "main", "--template=")
 	commit(ann, "first", "src/a.c", "src/b.c", "src/c.c", "doc/a.md")
 	joinDevices(ann, bob)
-	at, other := ann, bob
+	at := ann
+	other := bob
 	for round := range testset.Count(0, 1, 6) {
 		branch := fmt.Sprint("topic-", round)
 		for _, work := range []func(){
@@ -95,7 +97,8 @@ func TestSyncKeepsDatabasesIntact(t *testing.T) {
 		ann.runInFolder("sqlite3", mode+".db", "CREATE TABLE t(n, data); CREATE INDEX i ON t(data); INSERT INTO t VALUES(0, '')")
 	}
 	joinDevices(ann, bob)
-	checked, scratch := map[string]bool{}, filepath.Join(t.TempDir(), "copy.db")
+	checked := map[string]bool{}
+	scratch := filepath.Join(t.TempDir(), "copy.db")
 	checkArrived := func() {
 		for _, mode := range modes {
 			data, err := os.ReadFile(bob.path(mode + ".db"))
@@ -116,7 +119,8 @@ func TestSyncKeepsDatabasesIntact(t *testing.T) {
 			c := exec.CommandContext(t.Context(), "sqlite3", "-bail", "-cmd", "PRAGMA cache_size=2; PRAGMA journal_mode="+mode, ann.path(mode+".db"))
 			in, err := c.StdinPipe()
 			lab.NoError(t, errors.Join(err, c.Start()))
-			sessions, inputs = append(sessions, c), append(inputs, in)
+			sessions = append(sessions, c)
+			inputs = append(inputs, in)
 		}
 		// The small cache makes SQLite write before the commit. The daemon scans in the pause, and after the program has ended.
 		const insert = "INSERT INTO t SELECT %d, randomblob(500) FROM generate_series(1, 100);\n"

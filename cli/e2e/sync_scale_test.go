@@ -26,7 +26,8 @@ func TestSyncOfManyFiles(t *testing.T) {
 			}
 			// measure returns the larger of the processor times that the two daemons use for each of the given repetitions.
 			measure := func(what string, times int, step func(i int)) time.Duration {
-				began, before := time.Now(), [2]time.Duration{}
+				began := time.Now()
+				before := [2]time.Duration{}
 				if ann.daemon != nil {
 					before = [2]time.Duration{ann.daemon.CPU(t), bob.daemon.CPU(t)}
 				}
@@ -36,7 +37,8 @@ func TestSyncOfManyFiles(t *testing.T) {
 				}
 				took := time.Since(began) / time.Duration(times)
 				awaitIdleDaemons(ann, bob)
-				a, b := (ann.daemon.CPU(t)-before[0])/time.Duration(times), (bob.daemon.CPU(t)-before[1])/time.Duration(times)
+				a := (ann.daemon.CPU(t) - before[0]) / time.Duration(times)
+				b := (bob.daemon.CPU(t) - before[1]) / time.Duration(times)
 				t.Logf("%s: %.1f s; processor %.2f s and %.2f s; memory %d and %d MiB, at the peak %d and %d MiB", what, took.Seconds(), a.Seconds(), b.Seconds(),
 					ann.daemon.Memory(t)/lab.MiB, bob.daemon.Memory(t)/lab.MiB, ann.daemon.MemoryPeak(t)/lab.MiB, bob.daemon.MemoryPeak(t)/lab.MiB)
 				return max(a, b)
@@ -83,8 +85,10 @@ func TestSyncSendsOnlyWhatHasChanged(t *testing.T) {
 	t.Parallel()
 	l := lab.NewNetwork(t)
 	hosts := l.LAN(2)
-	ann, bob := newSyncDevice(t, "ann", lab.NewLANPeer(t, hosts[0])), newSyncDevice(t, "bob", lab.NewLANPeer(t, hosts[1]))
-	size, photos := int64(testset.Count(0, 16, 1024))*lab.MiB, testset.Count(0, 20, 200)
+	ann := newSyncDevice(t, "ann", lab.NewLANPeer(t, hosts[0]))
+	bob := newSyncDevice(t, "bob", lab.NewLANPeer(t, hosts[1]))
+	size := int64(testset.Count(0, 16, 1024)) * lab.MiB
+	photos := testset.Count(0, 20, 200)
 	lab.WriteRandom(t, ann.path("old/disk.img"), size, "disk")
 	for i := range photos {
 		lab.WriteRandom(t, ann.path(fmt.Sprintf("old/%d/%d.jpg", i%3, i)), 100*lab.KiB, fmt.Sprint(i))
@@ -111,7 +115,8 @@ func TestSyncSendsOnlyWhatHasChanged(t *testing.T) {
 			return ""
 		}, ann, bob)
 		sent := count() - before
-		if t.Logf("%s: %d KiB, %.1f s", what, sent/lab.KiB, took.Seconds()); sent > atMost {
+		t.Logf("%s: %d KiB, %.1f s", what, sent/lab.KiB, took.Seconds())
+		if sent > atMost {
 			t.Errorf("%s takes %d bytes, want at most %d", what, sent, atMost)
 		}
 		lab.CheckSameFile(t, ann.path(local), bob.path(local))

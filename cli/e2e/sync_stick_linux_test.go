@@ -25,7 +25,8 @@ func mountStick(t *testing.T) string {
 			t.Skip("needs root, exfatprogs and exfat-fuse")
 		}
 	}
-	image, stick := filepath.Join(t.TempDir(), "image"), t.TempDir()
+	image := filepath.Join(t.TempDir(), "image")
+	stick := t.TempDir()
 	run := func(args ...string) string {
 		t.Helper()
 		out, err := exec.Command(args[0], args[1:]...).CombinedOutput()
@@ -86,7 +87,8 @@ func TestSyncMapsNamesOnAStick(t *testing.T) {
 				want := lab.Sums{}
 				for local, text := range texts {
 					if text != "" {
-						want[local], want[filepath.Dir(local)] = sha256.Sum256([]byte(text)), [sha256.Size]byte{}
+						want[local] = sha256.Sum256([]byte(text))
+						want[filepath.Dir(local)] = [sha256.Size]byte{}
 					}
 				}
 				delete(want, ".")
@@ -127,7 +129,8 @@ func TestSyncMapsNamesOnAStick(t *testing.T) {
 	}, ann, bob)
 	for local, want := range map[string]bool{"run.sh": true, "Test": true, "test": false, "a:b.txt": false, "x>y/new": false, "ReadMe": false, "DOCS/a": false} {
 		info, err := os.Stat(ann.path(local))
-		if lab.NoError(t, err); (info.Mode()&0o100 != 0) != want {
+		lab.NoError(t, err)
+		if (info.Mode()&0o100 != 0) != want {
 			t.Errorf("%s has the mode %v on the other disk, want executable: %t", local, info.Mode(), want)
 		}
 	}

@@ -37,7 +37,9 @@ func TestSyncLivesThroughAWeek(t *testing.T) {
 		return newSyncDevice(t, name, p)
 	}
 	w.laptop, w.desktop, w.nas = add("laptop", w.town), add("desktop", w.town), add("nas", w.country)
-	laptop, desktop, nas := w.laptop, w.desktop, w.nas
+	laptop := w.laptop
+	desktop := w.desktop
+	nas := w.nas
 	all := []*syncDevice{laptop, desktop, nas}
 
 	// Monday: the folder begins on the laptop. The desktop is off at night, and the laptop sleeps.
@@ -153,7 +155,8 @@ func (w *week) measureNews(where string, from, to *syncDevice) {
 		times = append(times, w.sendNews(from, to).Round(10*time.Millisecond))
 	}
 	slices.Sort(times)
-	if w.t.Logf("news %s take %v", where, times); times[2] > newsMax {
+	w.t.Logf("news %s take %v", where, times)
+	if times[2] > newsMax {
 		w.t.Errorf("news %s take %v, want at most %v", where, times[2], newsMax)
 	}
 	awaitSameFolder(from, to)
@@ -165,7 +168,8 @@ func (w *week) measureArrival(where string, near, far *syncDevice) {
 	const arrivalMax = 30 * time.Second // less than the time after which a silent stream ends
 	toNear := w.sendNews(w.laptop, near)
 	toFar := toNear + far.awaitText("news.txt", fmt.Sprint(w.texts))
-	if w.t.Logf("after the arrival %s, news reach this home in %.1f s, and the other one in %.1f s", where, toNear.Seconds(), toFar.Seconds()); toFar > arrivalMax {
+	w.t.Logf("after the arrival %s, news reach this home in %.1f s, and the other one in %.1f s", where, toNear.Seconds(), toFar.Seconds())
+	if toFar > arrivalMax {
 		w.t.Errorf("news take %v after the arrival %s, want at most %v", toFar, where, arrivalMax)
 	}
 }

@@ -38,7 +38,9 @@ func checkScreen(t *testing.T, term *lab.Terminal, patterns ...string) string {
 
 func newNamedPeer(t *testing.T, netns, alias string, env ...string) *lab.Peer {
 	p := lab.NewPeer(t)
-	p.Netns, p.Flags, p.Env = netns, nil, append(env, "P2PSHARE_ALIAS="+alias)
+	p.Netns = netns
+	p.Flags = nil
+	p.Env = append(env, "P2PSHARE_ALIAS="+alias)
 	return p
 }
 
@@ -46,7 +48,10 @@ func TestTerminalStylesAreChosenForEachStream(t *testing.T) {
 	t.Parallel()
 	p := lab.NewPeer(t)
 	for env, styled := range map[string]bool{"NO_COLOR=": true, "NO_COLOR=1": false, "TERM=dumb": false} {
-		term := p.OnTerminal(t, 80, func(c *exec.Cmd) { c.Env, c.Stdout = append(c.Env, "NO_COLOR=", env), io.Discard }, "quit")
+		term := p.OnTerminal(t, 80, func(c *exec.Cmd) {
+			c.Env = append(c.Env, "NO_COLOR=", env)
+			c.Stdout = io.Discard
+		}, "quit")
 		term.End()
 		got := term.Shown.String()
 		for _, want := range []string{"\x1b", "\x1b[31mp2pshare: there is", "\x1b[2mhint:", "\x1b[1mp2pshare stop\x1b[0m"} {
@@ -56,7 +61,10 @@ func TestTerminalStylesAreChosenForEachStream(t *testing.T) {
 		}
 	}
 	var piped strings.Builder
-	p.OnTerminal(t, 80, func(c *exec.Cmd) { c.Env, c.Stdout = append(c.Env, "NO_COLOR="), &piped }, "help").End()
+	p.OnTerminal(t, 80, func(c *exec.Cmd) {
+		c.Env = append(c.Env, "NO_COLOR=")
+		c.Stdout = &piped
+	}, "help").End()
 	if got := piped.String(); strings.Contains(got, "\x1b") || !strings.Contains(got, "  gc ") {
 		t.Errorf("help in a pipe has styles, or lacks commands: %q", got)
 	}
@@ -77,7 +85,8 @@ func TestTerminalHelpIsShort(t *testing.T) {
 func TestTerminalAddAndGetAreBrief(t *testing.T) {
 	t.Parallel()
 	hosts := lab.NewNetwork(t).LAN(2)
-	ann, bob := newNamedPeer(t, hosts[0], "ann"), newNamedPeer(t, hosts[1], "bob")
+	ann := newNamedPeer(t, hosts[0], "ann")
+	bob := newNamedPeer(t, hosts[1], "bob")
 	lab.WriteRandom(t, filepath.Join(ann.Dir, "annual report.pdf"), 300*lab.KiB, "a")
 	checkScreen(t, startStyled(t, ann, "add", "--exit", "annual report.pdf"), `for everybody\nnote: nobody can download this yet`)
 	add := startStyled(t, ann, "add", "annual report.pdf")
@@ -117,8 +126,10 @@ func TestTerminalEverydayCommandsTakeSixRows(t *testing.T) {
 	t.Parallel()
 	w := newTown(t)
 	ann, bob := w.newUser(t, w.home, "10").Peer, w.newUser(t, w.home, "11").Peer
-	ann.Flags, ann.Env = nil, []string{"P2PSHARE_ALIAS=ann"}
-	bob.Flags, bob.Env = nil, []string{"P2PSHARE_ALIAS=bob"}
+	ann.Flags = nil
+	ann.Env = []string{"P2PSHARE_ALIAS=ann"}
+	bob.Flags = nil
+	bob.Env = []string{"P2PSHARE_ALIAS=bob"}
 	for _, name := range []string{"talk.mp4", "a.txt"} {
 		lab.WriteRandom(t, filepath.Join(ann.Dir, name), 50*lab.KiB, name)
 	}
@@ -174,7 +185,8 @@ func TestTerminalSaysOnceWhatWasNotSearched(t *testing.T) {
 func TestTerminalNamesOfflineMembers(t *testing.T) {
 	t.Parallel()
 	hosts := lab.NewNetwork(t).LAN(2)
-	ann, bob := newNamedPeer(t, hosts[0], "ann", "P2PSHARE_NO_LAN=true"), newNamedPeer(t, hosts[1], "bob", "P2PSHARE_NO_LAN=true")
+	ann := newNamedPeer(t, hosts[0], "ann", "P2PSHARE_NO_LAN=true")
+	bob := newNamedPeer(t, hosts[1], "bob", "P2PSHARE_NO_LAN=true")
 	enter := func(p *lab.Peer, args ...string) {
 		t.Cleanup(func() { p.Command(context.Background(), "stop").Run() })
 		term := startStyled(t, p, args...)

@@ -81,7 +81,8 @@ var busyLooks = []appearance{{"desktop", 1280, 800, false, "light"}, {"desktop-d
 
 // makeBusy causes 15 events at Ann's computer. The last three still wait for somebody.
 func (w *household) makeBusy(t *testing.T) {
-	ann, bob := w.ann, w.bob
+	ann := w.ann
+	bob := w.bob
 	run := func(o *owner, args ...string) lab.Result {
 		t.Helper()
 		r := o.peer.RunPlain(t, args...)

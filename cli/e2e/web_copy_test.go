@@ -18,7 +18,8 @@ func TestPageCopiesManyFiles(t *testing.T) {
 	testset.Long(t, "takes a browser and some seconds")
 	b := lab.StartChromium(t)
 	here := lab.NewPeer(t, lab.Loopback...)
-	folder, from := filepath.Join(here.Dir, "p2pshare"), filepath.Join(here.Dir, "from")
+	folder := filepath.Join(here.Dir, "p2pshare")
+	from := filepath.Join(here.Dir, "from")
 	var files []string
 	for i := range 40 {
 		files = append(files, filepath.Join(from, fmt.Sprintf("%02d.txt", i)))

@@ -17,7 +17,8 @@ func TestPageKeepsFolderUpToDate(t *testing.T) {
 	b := lab.StartChromium(t)
 	flags, _ := lab.LANFlags(t)
 	here, ann := lab.NewPeer(t, flags...), lab.NewPeer(t, flags...)
-	photos, mine := filepath.Join(ann.Dir, "photos"), filepath.Join(here.Dir, "p2pshare", "photos", "mine.jpg")
+	photos := filepath.Join(ann.Dir, "photos")
+	mine := filepath.Join(here.Dir, "p2pshare", "photos", "mine.jpg")
 	for _, name := range []string{"a.jpg", "b.jpg", "c.jpg", "e.jpg", "f.jpg"} {
 		lab.WriteRandom(t, filepath.Join(photos, name), 1000, name)
 	}

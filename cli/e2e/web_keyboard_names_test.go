@@ -32,15 +32,19 @@ func TestNamesByKeyboard(t *testing.T) {
 	testset.Long(t, "takes a browser and some seconds")
 	b := lab.StartChromium(t)
 	flags, _ := lab.LANFlags(t)
-	here, ann, bob := lab.NewPeer(t, flags...), lab.NewPeer(t, flags...), lab.NewPeer(t, flags...)
+	here := lab.NewPeer(t, flags...)
+	ann := lab.NewPeer(t, flags...)
+	bob := lab.NewPeer(t, flags...)
 	publish := func(p *lab.Peer, alias string, size int64) *lab.Process {
 		lab.WriteRandom(t, filepath.Join(p.Dir, "report.pdf"), size, alias)
 		serving := p.Serve(t, "daemon", "--alias", alias)
 		p.Must(t, "add", filepath.Join(p.Dir, "report.pdf"))
 		return serving
 	}
-	annServes, bobServes := publish(ann, "Ann", 2000), publish(bob, "Bob", 3000)
-	bobID, folder := bobServes.ID(), filepath.Join(here.Dir, "folder")
+	annServes := publish(ann, "Ann", 2000)
+	bobServes := publish(bob, "Bob", 3000)
+	bobID := bobServes.ID()
+	folder := filepath.Join(here.Dir, "folder")
 	here.Serve(t, "daemon", "--folder", folder, "--peer", annServes.Addr(t), "--peer", bobServes.Addr(t))
 	setScreen(b, 1280, 720, false, "light")
 	openWeb(t, b, here)

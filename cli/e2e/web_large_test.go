@@ -25,9 +25,13 @@ const manyNeighbors = 512 // the maximum that a peer remembers, with at most 64 
 // hundred elements, and must never block for long.
 func TestPageStaysResponsive(t *testing.T) {
 	testset.Long(t, "takes a browser and some seconds")
-	manyShares, total, hidden := 2000, "2,000 shares, 8.7 KiB", "1,900"
+	manyShares := 2000
+	total := "2,000 shares, 8.7 KiB"
+	hidden := "1,900"
 	if testset.Soak() {
-		manyShares, total, hidden = 10_000, "10,000 shares, 48 KiB", "9,900"
+		manyShares = 10_000
+		total = "10,000 shares, 48 KiB"
+		hidden = "9,900"
 	}
 	b := lab.StartChromium(t)
 	flags, port := lab.LANFlags(t)

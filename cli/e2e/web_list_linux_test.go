@@ -37,7 +37,8 @@ func TestSecondStepsOnTheFirstPage(t *testing.T) {
 }
 
 func (w *household) sendPastedFileThreeTimes(t *testing.T) {
-	ann, bob := w.ann, w.bob
+	ann := w.ann
+	bob := w.bob
 	ann.turn().Run(`{ const clipboardData = new DataTransfer()
 		clipboardData.items.add(new File(['pasted'], 'plan.txt'))
 		document.body.dispatchEvent(new ClipboardEvent('paste', { clipboardData, bubbles: true })) }`)
@@ -109,7 +110,8 @@ func (w *household) removeMessage(t *testing.T) {
 }
 
 func (w *household) cancelSending(t *testing.T) {
-	ann, bob := w.ann, w.bob
+	ann := w.ann
+	bob := w.bob
 	ann.peer.LimitUploads(t, "200K")
 	ann.dropFiles("bob-pc", ann.write(t, 20e6, "film.mkv"))
 	bob.press("Accept")
@@ -153,8 +155,10 @@ func (w *household) acceptOntoFullDisk(t *testing.T) {
 
 // sendEditedFilesAgain sends a dropped file, which the browser can read again, and after a reload one that it has lost.
 func (w *household) sendEditedFilesAgain(t *testing.T) {
-	ann, bob := w.ann, w.bob
-	draft, other := ann.write(t, 1000, "draft.txt"), ann.write(t, 2072, "other.txt")
+	ann := w.ann
+	bob := w.bob
+	draft := ann.write(t, 1000, "draft.txt")
+	other := ann.write(t, 2072, "other.txt")
 	ann.chooseFiles("Choose files…", draft)
 	ann.sees("1000 B")
 	ann.chooseFiles("Choose files…", draft, other)

@@ -67,7 +67,8 @@ func TestLoginInChromium(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if answer.Body.Close(); answer.StatusCode != 401 {
+	answer.Body.Close()
+	if answer.StatusCode != 401 {
 		t.Errorf("with the cookie, the other server gets %s", answer.Status)
 	}
 

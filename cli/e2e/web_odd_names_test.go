@@ -82,7 +82,8 @@ func TestLinkInChromium(t *testing.T) {
 	testset.Long(t, "takes a browser and some seconds")
 	b := lab.StartChromium(t)
 	here := lab.NewPeer(t, lab.Loopback...)
-	inbox, given := filepath.Join(here.Dir, "inbox"), filepath.Join(here.Dir, hostileName)
+	inbox := filepath.Join(here.Dir, "inbox")
+	given := filepath.Join(here.Dir, hostileName)
 	if err := os.Mkdir(inbox, 0o755); err != nil {
 		t.Fatal(err)
 	}

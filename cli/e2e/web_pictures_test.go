@@ -82,7 +82,8 @@ func checkSavedArchive(t *testing.T, b *lab.Chromium, save func(), want ...strin
 func TestGuestPicksPhotos(t *testing.T) {
 	t.Parallel()
 	testset.Long(t, "takes a browser")
-	b, ann := lab.StartChromium(t), lab.NewPeer(t, "--no-lan")
+	b := lab.StartChromium(t)
+	ann := lab.NewPeer(t, "--no-lan")
 	setScreen(b, 390, 844, true, "light")
 	b.Open(serveToGuests(t, ann, paintHoliday(t, ann)))
 	b.Await("the thumbnails", gridIsFilled)
@@ -116,7 +117,8 @@ func TestGuestPicksPhotos(t *testing.T) {
 func TestGuestsPickIsInTheActivity(t *testing.T) {
 	t.Parallel()
 	testset.Long(t, "takes a browser")
-	hosts, ann := lab.NewNetwork(t).LAN(2), lab.NewPeer(t)
+	hosts := lab.NewNetwork(t).LAN(2)
+	ann := lab.NewPeer(t)
 	ann.Netns = hosts[0]
 	b := lab.StartChromiumIn(t, hosts[1])
 	send := ann.Start(t, "send", paintHoliday(t, ann), "--link")
@@ -137,7 +139,9 @@ func TestNeighborPicksPhotos(t *testing.T) {
 	testset.Long(t, "takes a browser")
 	b := lab.StartChromium(t)
 	flags, _ := lab.LANFlags(t)
-	ann, bob, saved := lab.NewPeer(t, flags...), lab.NewPeer(t, flags...), t.TempDir()
+	ann := lab.NewPeer(t, flags...)
+	bob := lab.NewPeer(t, flags...)
+	saved := t.TempDir()
 	ann.Serve(t, "daemon", "--alias", "ann")
 	bob.Serve(t, "daemon", "--alias", "bob", "--folder", saved)
 	holiday := paintHoliday(t, ann)

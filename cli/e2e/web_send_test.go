@@ -23,10 +23,12 @@ func TestSendOnThePage(t *testing.T) {
 	setScreen(b, 1280, 720, false, "light")
 	origin := openWeb(t, b, ann)
 	hers := `document.querySelector('#offers > li:first-child')`
-	twin, his := b.NewTab(origin+"/#send"), b.NewTab(bob.RunPlain(t, "ui", "--no-browser").Events[0].Text("url"))
+	twin := b.NewTab(origin + "/#send")
+	his := b.NewTab(bob.RunPlain(t, "ui", "--no-browser").Events[0].Text("url"))
 
 	// Send with a code, which the receiver types with typical differences.
-	photo, tree := filepath.Join(ann.Dir, "photo.jpg"), filepath.Join(ann.Dir, "holiday")
+	photo := filepath.Join(ann.Dir, "photo.jpg")
+	tree := filepath.Join(ann.Dir, "holiday")
 	lab.WriteRandom(t, photo, 300*lab.KiB, "photo")
 	lab.WriteRandom(t, filepath.Join(ann.Dir, "p2pshare", "photo.jpg"), lab.KiB, "another") // the file must be sent under its own name anyway
 	lab.WriteRandom(t, filepath.Join(tree, "day 1", "beach.jpg"), 100*lab.KiB, "beach")

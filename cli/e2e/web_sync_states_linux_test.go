@@ -27,7 +27,8 @@ func TestPageShowsStatesOfSyncedFolders(t *testing.T) {
 		return share.Values{"n": n, "file": "notes.db", "why": "untranslated", "why_key": key}
 	}
 	lostAndAsking := blocked(share.FollowAsking, "sync.restored", share.Values{"n": 7})
-	lostAndAsking.Lost, lostAndAsking.LostPaths = 1, []share.Path{"film.mp4"}
+	lostAndAsking.Lost = 1
+	lostAndAsking.LostPaths = []share.Path{"film.mp4"}
 	cases := []struct {
 		name         string
 		folder       control.SyncedDir
@@ -57,7 +58,8 @@ func TestPageShowsStatesOfSyncedFolders(t *testing.T) {
 			[]string{"This folder is not synced until you decide.*", "Delete them everywhere"}, []string{"If you have moved the folder*"}},
 		{"moved", blocked(share.FollowAsking, "sync.folder_vanished", nil), false, []string{"If you have moved the folder*"}, nil},
 	}
-	b, p := lab.StartChromium(t), lab.NewPeer(t)
+	b := lab.StartChromium(t)
+	p := lab.NewPeer(t)
 	first := newOwner(t, b, habit{"en", appearances[0]}, p, "laptop").user
 	for _, h := range []habit{first.habit, {"de", narrow}, {"fr", appearances[1]}, {"es", appearances[0]}} {
 		u := first
@@ -67,7 +69,9 @@ func TestPageShowsStatesOfSyncedFolders(t *testing.T) {
 		}
 		u.pressAll("Sharing", "Synced")
 		for _, c := range cases {
-			c.folder.Dir, c.folder.Problems, c.folder.Devices = "/home/ann/"+c.name, []share.Problem{}, append([]share.SyncedDevice{}, c.folder.Devices...)
+			c.folder.Dir = "/home/ann/" + c.name
+			c.folder.Problems = []share.Problem{}
+			c.folder.Devices = append([]share.SyncedDevice{}, c.folder.Devices...)
 			folder, err := json.Marshal(c.folder)
 			if err != nil {
 				t.Fatal(err)

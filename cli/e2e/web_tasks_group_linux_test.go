@@ -13,7 +13,8 @@ import (
 
 // keepCopies is the task of TestTasksByWhatIsOnTheScreen in which Ann and Bob use a group.
 func (w *household) keepCopies(t *testing.T) {
-	ann, bob := w.ann, w.bob
+	ann := w.ann
+	bob := w.bob
 	ann.pressAll("People", "Keep copies together, in a group")
 	ann.fill("Name of a new group", "family")
 	ann.pressAll("Create", "Close", "Invite…", "Stores copies for the others.")
@@ -66,7 +67,8 @@ func (w *household) keepCopies(t *testing.T) {
 
 // restoreCopies gets a file back from an earlier version, and then all files with the recovery phrase on another computer.
 func (w *household) restoreCopies(t *testing.T, recoveryFiles []string) {
-	ann, bob := w.ann, w.bob
+	ann := w.ann
+	bob := w.bob
 	bob.at("Encrypted files of {}").sees("copies verified") // Bob does not lead the group
 	bob.misses("not up to date")
 	first := filepath.Join(t.TempDir(), "2026.txt")
@@ -125,7 +127,8 @@ func (w *household) keepEmptiedFolder(t *testing.T) {
 
 // keepOthersCopies lets Ann cancel, because the page says that a name is Bob's, and then remove his copies.
 func (w *household) keepOthersCopies(t *testing.T) {
-	ann, bob := w.ann, w.bob
+	ann := w.ann
+	bob := w.bob
 	for _, line := range [][]string{{"group", "grant", bob.peer.RunPlain(t, "id").Events[0].Text("peer_id"), "writer"}, {"pin", bob.write(t, 10, "list.txt")}} {
 		if r := bob.peer.RunPlain(t, line...); r.Code != 0 {
 			t.Fatalf("%s: exit %d: %s", line[0], r.Code, r.Stderr)

@@ -130,7 +130,8 @@ func doTasksOnOneNetwork(t *testing.T, h habit) {
 			b.T = t
 			task.do(t)
 		})
-		if b.T = t; !done {
+		b.T = t
+		if !done {
 			return
 		}
 	}
@@ -470,7 +471,8 @@ func (w *household) moveComputer(t *testing.T) {
 	}
 	ann.peer = next
 	w.lab.Run("mv", ann.path("p2pshare"), ann.path("Documents", "Old"))
-	if ann.start(w.t); ann.daemon.ID() != id {
+	ann.start(w.t)
+	if ann.daemon.ID() != id {
 		t.Error("the new computer is another device")
 	}
 	ann.misses("p2pshare has stopped on*")

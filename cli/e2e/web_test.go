@@ -113,7 +113,8 @@ func runHostileNeighbor(t *testing.T, port int, alias string, names ...string) {
 		manifests = append(manifests, manifest)
 	}
 	n.Handle(metaProtocol, node.HandlerConfig{}, func(_ context.Context, s network.Stream) error {
-		say, lines := json.NewEncoder(s), bufio.NewScanner(s)
+		say := json.NewEncoder(s)
+		lines := bufio.NewScanner(s)
 		for lines.Scan() {
 			for _, m := range manifests {
 				if err := say.Encode(map[string]any{"manifest": m}); err != nil {
@@ -280,7 +281,8 @@ func TestPageInChromium(t *testing.T) {
 // name.
 func saveUnderOtherName(b *lab.Chromium, here, ann *lab.Peer, folder string) {
 	b.T.Helper()
-	mine, talk := filepath.Join(folder, "talk.txt"), filepath.Join(ann.Dir, "talk.txt")
+	mine := filepath.Join(folder, "talk.txt")
+	talk := filepath.Join(ann.Dir, "talk.txt")
 	lab.WriteRandom(b.T, mine, 1000, "mine")
 	lab.WriteRandom(b.T, talk, 2000, "hers")
 	ann.Must(b.T, "add", talk)

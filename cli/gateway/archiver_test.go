@@ -59,14 +59,16 @@ func TestArchiveIsReadAsAStreamAndGoesOn(t *testing.T) {
 	}
 	for _, f := range archive.File {
 		date := fmt.Sprintf("%d-%02d-%02d", 1980+f.ModifiedDate>>9, f.ModifiedDate>>5&15, f.ModifiedDate&31)
-		want, mode := time.Now().Format(time.DateOnly), fs.FileMode(0o755)
+		want := time.Now().Format(time.DateOnly)
+		mode := fs.FileMode(0o755)
 		switch f.Name {
 		case "large.bin":
-			want, mode = "2019-05-05", 0o600
+			want = "2019-05-05"
+			mode = 0o600
 		case "old.jpg":
 			want = "1980-01-01"
 		}
-		if date != want || f.Mode().Perm() != mode || f.Name != "none/" && f.Method != zip.Deflate {
+		if date != want || f.Mode().Perm() != mode || (f.Name != "none/" && f.Method != zip.Deflate) {
 			t.Errorf("%s is of %s, %s, method %d; want %s, %s", f.Name, date, f.Mode(), f.Method, want, mode)
 		}
 	}
@@ -86,7 +88,7 @@ func TestArchiveIsReadAsAStreamAndGoesOn(t *testing.T) {
 		{"If-Match", tag, 200}, {"If-Match", "*", 200}, {"If-Match", `"other"`, 412}, {"If-Match", "W/" + tag, 412},
 	} {
 		resp, body, err := p.get(t, "GET", path, c.header, c.value)
-		if err != nil || resp.StatusCode != c.status || c.status != 200 && len(body) > 0 || resp.Header.Get("ETag") != tag {
+		if err != nil || resp.StatusCode != c.status || (c.status != 200 && len(body) > 0) || resp.Header.Get("ETag") != tag {
 			t.Errorf("%s: %s: %s, %d bytes, %v, want %d", c.header, c.value, resp.Status, len(body), err, c.status)
 		}
 	}
@@ -113,7 +115,8 @@ func readStream(archive []byte, want map[string][]byte) error {
 		if _, err := io.ReadFull(in, head); err != nil || string(head[:4]) != "PK\x03\x04" {
 			return fmt.Errorf("no header at %d: %v", len(archive)-in.Len(), err)
 		}
-		flags, method := binary.LittleEndian.Uint16(head[6:]), binary.LittleEndian.Uint16(head[8:])
+		flags := binary.LittleEndian.Uint16(head[6:])
+		method := binary.LittleEndian.Uint16(head[8:])
 		name := make([]byte, binary.LittleEndian.Uint16(head[26:]))
 		io.ReadFull(in, name)
 		in.Seek(int64(binary.LittleEndian.Uint16(head[28:])), io.SeekCurrent)
@@ -198,7 +201,8 @@ func TestArchiveIsExactAbove4GiB(t *testing.T) {
 			}
 		}
 		n, e := int(little.Uint16(central[28:])), int(little.Uint16(central[30:]))
-		name, extra := string(central[46:46+n]), central[46+n:46+n+e]
+		name := string(central[46 : 46+n])
+		extra := central[46+n : 46+n+e]
 		central = central[46+n+e:]
 		wide := 0
 		for ; len(extra) > 0; extra = extra[4+little.Uint16(extra[2:]):] {

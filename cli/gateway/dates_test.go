@@ -17,7 +17,8 @@ func TestFilesOfOtherPeersHaveTheirPublishersDates(t *testing.T) {
 	t.Parallel()
 	ann := startPeer(t)
 	bob := startPeer(t, ann)
-	began, taken := time.Now().Truncate(time.Second), time.Date(2024, 3, 3, 10, 0, 0, 0, time.UTC)
+	began := time.Now().Truncate(time.Second)
+	taken := time.Date(2024, 3, 3, 10, 0, 0, 0, time.UTC)
 	file := filepath.Join(ann.dir, "album", "day", "a.txt")
 	if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte("a"), 0o644), os.Chtimes(file, taken, taken)); err != nil {
 		t.Fatal(err)

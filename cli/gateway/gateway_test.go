@@ -49,11 +49,13 @@ func startPeer(t testing.TB, others ...*testPeer) *testPeer {
 	t.Helper()
 	p := &testPeer{dir: t.TempDir()}
 	var err error
-	if p.node, err = node.New(t.Context(), node.Config{Dir: filepath.Join(t.TempDir(), "home"), NoDHT: true, NoMulticast: true,
-		Values: share.ValueRecords(), Listen: []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/tcp/0")}}); err != nil {
+	p.node, err = node.New(t.Context(), node.Config{Dir: filepath.Join(t.TempDir(), "home"), NoDHT: true, NoMulticast: true,
+		Values: share.ValueRecords(), Listen: []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/tcp/0")}})
+	if err != nil {
 		t.Fatal(err)
 	}
-	if p.lib, err = share.Open(p.node, share.Config{}); err != nil {
+	p.lib, err = share.Open(p.node, share.Config{})
+	if err != nil {
 		t.Fatal(err)
 	}
 	c := Config{Library: p.lib, Node: p.node}
@@ -129,7 +131,8 @@ func TestGatewayServesFilesRangesAndConditions(t *testing.T) {
 	p := startPeer(t, sharer)
 	data := seeded(9*content.GroupSize+17, "film")
 	s := sharer.add(t, "film.mp4", data)
-	path, tag := "/b3/"+s.ID.Hex(), `"`+s.ID.Hex()+`"`
+	path := "/b3/" + s.ID.Hex()
+	tag := `"` + s.ID.Hex() + `"`
 	for _, c := range []struct {
 		name    string
 		method  string
@@ -151,7 +154,7 @@ func TestGatewayServesFilesRangesAndConditions(t *testing.T) {
 		{"range of another", "GET", []string{"Range", "bytes=0-0", "If-Range", `"x"`}, 200, data},
 	} {
 		resp, body, err := p.get(t, c.method, path, c.headers...)
-		if err != nil || resp.StatusCode != c.status || c.body != nil && !bytes.Equal(body, c.body) {
+		if err != nil || resp.StatusCode != c.status || (c.body != nil && !bytes.Equal(body, c.body)) {
 			t.Errorf("%s: %s, %d bytes, %v; want %d, %d bytes", c.name, resp.Status, len(body), err, c.status, len(c.body))
 		}
 		if c.status < 300 && (resp.Header.Get("ETag") != tag || resp.Header.Get("Content-Type") != "video/mp4") {
@@ -193,7 +196,7 @@ func TestGatewayKeepsFilesFromActing(t *testing.T) {
 		}
 		disposition, params, parseErr := mime.ParseMediaType(h.Get("Content-Disposition"))
 		if err != nil || resp.StatusCode != 200 || disposition != c.disposition || parseErr != nil || params["filename"] != c.name ||
-			c.kind != "" && h.Get("Content-Type") != c.kind || h.Get("X-Content-Type-Options") != "nosniff" ||
+			(c.kind != "" && h.Get("Content-Type") != c.kind) || h.Get("X-Content-Type-Options") != "nosniff" ||
 			!strings.HasPrefix(h.Get("Content-Security-Policy"), sandbox) || strings.Contains(h.Get("Content-Security-Policy"), "script") ||
 			h.Get("Cross-Origin-Resource-Policy") != "same-origin" {
 			t.Errorf("%s: %s %v %v", c.name, resp.Status, h, err)
@@ -230,10 +233,12 @@ func TestGatewayShowsAndArchivesDirectories(t *testing.T) {
 		strings.Contains(string(body), "<b>bold") || !strings.Contains(string(body), "?path=sub\"") || strings.Contains(string(body), "deep") {
 		t.Errorf("the directory's page: %s %v\n%s", resp.Status, err, body)
 	}
-	if _, body, err = p.get(t, "GET", "/b3/"+s.ID.Hex()+"?path=sub"); err != nil || !strings.Contains(string(body), "deep/") {
+	_, body, err = p.get(t, "GET", "/b3/"+s.ID.Hex()+"?path=sub")
+	if err != nil || !strings.Contains(string(body), "deep/") {
 		t.Errorf("the page of a part: %v\n%s", err, body)
 	}
-	if _, body, err = sharer.get(t, "GET", "/b3/"+s.ID.Hex()+"/sub"); err != nil || !strings.Contains(string(body), ">524 kB<") || !strings.Contains(string(body), ">2 Mar 2019<") {
+	_, body, err = sharer.get(t, "GET", "/b3/"+s.ID.Hex()+"/sub")
+	if err != nil || !strings.Contains(string(body), ">524 kB<") || !strings.Contains(string(body), ">2 Mar 2019<") {
 		t.Errorf("the page has no size and date for people: %v\n%s", err, body)
 	}
 	resp, body, err = p.get(t, "GET", "/b3/"+s.ID.Hex()+"?path=sub/one.bin")
@@ -351,7 +356,7 @@ func TestArchivesAndTheDriveAreCutToo(t *testing.T) {
 		if archived {
 			file = firstInArchive(body)
 		}
-		if err == nil && resp.StatusCode == 200 || len(file) > 30*content.GroupSize || resp.StatusCode == 200 && !bytes.Equal(file, data[:len(file)]) {
+		if (err == nil && resp.StatusCode == 200) || len(file) > 30*content.GroupSize || (resp.StatusCode == 200 && !bytes.Equal(file, data[:len(file)])) {
 			t.Errorf("%s: %s, %d bytes, %v; want right bytes, and cut", path, resp.Status, len(body), err)
 		}
 	}

@@ -32,7 +32,7 @@ func TestTextsAreNotCalledUTF8ThatAreNone(t *testing.T) {
 		for _, method := range []string{"GET", "HEAD"} {
 			resp, body, err := p.get(t, method, "/b3/"+s.ID.Hex())
 			kind := resp.Header.Get("Content-Type")
-			if err != nil || !strings.HasPrefix(kind, "text/") || strings.Contains(kind, "charset") != c.utf8 || method == "GET" && !bytes.Equal(body, []byte(c.text)) {
+			if err != nil || !strings.HasPrefix(kind, "text/") || strings.Contains(kind, "charset") != c.utf8 || (method == "GET" && !bytes.Equal(body, []byte(c.text))) {
 				t.Errorf("%s of %s: %q, %d bytes, %v", method, c.what, kind, len(body), err)
 			}
 		}

@@ -61,7 +61,8 @@ func (l *corruptProvider) serveMeta(_ context.Context, s network.Stream) error {
 		}
 		answer := map[string]any{"end": true}
 		if q.Op == "haves" {
-			answer["size"], answer["all"] = len(l.data), true
+			answer["size"] = len(l.data)
+			answer["all"] = true
 		}
 		if err := json.NewEncoder(s).Encode(answer); err != nil {
 			return err
@@ -94,9 +95,11 @@ func (l *corruptProvider) serveData(_ context.Context, s network.Stream) error {
 		case 2:
 			err = frame(0x83, head[1:5], be(0), l.outboard.Bytes())
 		case 3:
-			first, count := int64(binary.BigEndian.Uint64(q[32:])), int64(binary.BigEndian.Uint32(q[40:]))
+			first := int64(binary.BigEndian.Uint64(q[32:]))
+			count := int64(binary.BigEndian.Uint32(q[40:]))
 			for i := first; i < first+count && err == nil; i++ {
-				kind, data := byte(0x82), slices.Clone(l.group(i))
+				kind := byte(0x82)
+				data := slices.Clone(l.group(i))
 				if i == first+count-1 {
 					kind = 0x83
 				}

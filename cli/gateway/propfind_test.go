@@ -43,7 +43,8 @@ func (p *testPeer) properties(t testing.TB, path, body string) (found, missing m
 	if err := xml.NewDecoder(resp.Body).Decode(&answer); err != nil || resp.StatusCode != http.StatusMultiStatus {
 		t.Fatalf("PROPFIND %s: %s, %v", path, resp.Status, err)
 	}
-	found, missing = map[string]string{}, map[string]string{}
+	found = map[string]string{}
+	missing = map[string]string{}
 	for _, r := range answer.Responses {
 		for _, s := range r.Stats {
 			into := missing

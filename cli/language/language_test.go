@@ -63,7 +63,7 @@ func checkText(key, text, english string) string {
 	_, given, _ := strings.Cut(key, "(")
 	hasOwnNames := strings.HasPrefix(key, "messages/") || strings.HasPrefix(key, "serverPages/")
 	for _, m := range valueName.FindAllStringSubmatch(text, -1) {
-		if hasOwnNames && !strings.Contains(english, "{"+m[1]) || !hasOwnNames && !slices.Contains(strings.Split(strings.TrimSuffix(given, ")"), ", "), m[1]) {
+		if (hasOwnNames && !strings.Contains(english, "{"+m[1])) || (!hasOwnNames && !slices.Contains(strings.Split(strings.TrimSuffix(given, ")"), ", "), m[1])) {
 			return "it gets no value " + m[1]
 		}
 	}
@@ -162,7 +162,8 @@ func TestEachKeyOfTheAPIHasAText(t *testing.T) {
 			}
 			source, err := os.ReadFile(name)
 			for _, m := range key.FindAllStringSubmatch(string(source), -1) {
-				if used[m[1]] = true; english["messages/"+m[1]] == "" && !fileName.MatchString(m[1]) {
+				used[m[1]] = true
+				if english["messages/"+m[1]] == "" && !fileName.MatchString(m[1]) {
 					t.Errorf("%s has the key %s, which has no text", name, m[1])
 				}
 			}

@@ -55,7 +55,8 @@ func TestPackages(t *testing.T) {
 			}
 		}
 	}
-	linux, windows := files["p2pshare_v1.2.0-rc1_linux_arm64.tar.gz"], files["p2pshare_v1.2.0-rc1_windows_amd64.zip"]
+	linux := files["p2pshare_v1.2.0-rc1_linux_arm64.tar.gz"]
+	windows := files["p2pshare_v1.2.0-rc1_windows_amd64.zip"]
 	if text := r.installText("android/arm64"); !strings.Contains(text, "-C $PREFIX") {
 		t.Errorf("Termux has no /usr/local:\n%s", text)
 	}
@@ -115,11 +116,15 @@ func unpack(t *testing.T, name string, data []byte) map[string]string {
 		if err != nil {
 			t.Fatalf("dpkg-deb: %v", err)
 		}
-		data, folder = out, "./"
+		data = out
+		folder = "./"
 	} else if z, err := gzip.NewReader(bytes.NewReader(data)); err != nil {
 		t.Fatal(err)
-	} else if data, err = io.ReadAll(z); err != nil {
-		t.Fatal(err)
+	} else {
+		data, err = io.ReadAll(z)
+		if err != nil {
+			t.Fatal(err)
+		}
 	}
 	for in := tar.NewReader(bytes.NewReader(data)); ; {
 		header, err := in.Next()

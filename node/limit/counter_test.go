@@ -4,7 +4,9 @@ import "testing"
 
 func TestCounterLimitsEachKeyAndForgetsIt(t *testing.T) {
 	var c Counter[string]
-	first, second, third := c.Enter("ann", 2), c.Enter("ann", 2), c.Enter("ann", 2)
+	first := c.Enter("ann", 2)
+	second := c.Enter("ann", 2)
+	third := c.Enter("ann", 2)
 	if !first || !second || third || !c.Enter("bob", 2) || c.Enter("eve", 0) {
 		t.Fatalf("the counts are %v, want 2 for ann and 1 for bob", c)
 	}
@@ -16,7 +18,8 @@ func TestCounterLimitsEachKeyAndForgetsIt(t *testing.T) {
 func TestMakeRoomRemovesOnlyWhatIsNeeded(t *testing.T) {
 	for most, want := range map[int]int{4: 3, 3: 2, 1: 0} {
 		m := map[int]bool{1: true, 2: true, 3: true}
-		if MakeRoom(m, most); len(m) != want {
+		MakeRoom(m, most)
+		if len(m) != want {
 			t.Errorf("MakeRoom(3 entries, %d) leaves %d, want %d", most, len(m), want)
 		}
 	}

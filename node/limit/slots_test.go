@@ -123,7 +123,8 @@ func TestSlotsServeEverybody(t *testing.T) {
 			if got := l.runFor(d); got > c.slots {
 				t.Errorf("%d peers were in slots at once, want at most %d", got, c.slots)
 			}
-			total, fair := int64(0), float64(c.rate)*d.Seconds()/float64(c.peers)
+			total := int64(0)
+			fair := float64(c.rate) * d.Seconds() / float64(c.peers)
 			for _, p := range l.peers {
 				total += p.given
 				if p.wait > 2*slice {
@@ -178,7 +179,8 @@ func TestIdleSlotIsUsedByOthers(t *testing.T) {
 	}
 	l.q.Enqueue("idle", 2*smallBytes)
 	l.q.Next(l.now)
-	other, begun := l.q.Enqueue("other", 2*smallBytes), l.now
+	other := l.q.Enqueue("other", 2*smallBytes)
+	begun := l.now
 	for l.now.Sub(begun) < time.Second {
 		given, wait := l.q.Next(l.now)
 		if len(given) == 1 && given[0] == other {

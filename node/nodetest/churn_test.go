@@ -166,9 +166,13 @@ func TestNamesAreFoundDuringChurn(t *testing.T) {
 	if testing.Short() {
 		t.Skip("45 peers")
 	}
-	size, gone, replaced := 45, 15, 18
+	size := 45
+	gone := 15
+	replaced := 18
 	if testset.Soak() {
-		size, gone, replaced = 150, 0, 50
+		size = 150
+		gone = 0
+		replaced = 50
 	}
 	synctest.Test(t, func(t *testing.T) {
 		rng := rand.New(rand.NewPCG(5, uint64(size)))

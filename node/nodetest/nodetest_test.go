@@ -61,12 +61,14 @@ func TestSweepReachesClosestPeers(t *testing.T) {
 		for waiting := int64(1); waiting > 0; { // on the fake clock
 			time.Sleep(10 * time.Second)
 			var err error
-			if waiting, err = nodes[provider].ProvidesWaiting(t.Context()); err != nil {
+			waiting, err = nodes[provider].ProvidesWaiting(t.Context())
+			if err != nil {
 				t.Fatal(err)
 			}
 		}
 		time.Sleep(5 * time.Minute) // the node repeats the announcement
-		missed, messages := 0, 0
+		missed := 0
+		messages := 0
 		for _, k := range keys {
 			found := false
 			for p := range nodes[asker].FindProvidersWithin(t.Context(), k, 2, func() bool { messages++; return true }) {
@@ -113,7 +115,8 @@ func TestKeysSurviveInOneNetwork(t *testing.T) {
 		for _, n := range leaving {
 			n.Close()
 		}
-		found, next := 0, 0
+		found := 0
+		next := 0
 		for k, provider := range keys {
 			next++
 			asker := staying[next%len(staying)]

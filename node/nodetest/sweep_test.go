@@ -35,7 +35,9 @@ func TestKeysWaitForAnAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := mocknet.New()
 		net.SetLinkDefaults(mocknet.LinkOptions{Latency: 25 * time.Millisecond})
-		helper, home, other := newHost(t, net, "44.5.0.1"), &homeHost{Host: newHost(t, net, "10.0.0.2")}, newHost(t, net, "44.6.0.3")
+		helper := newHost(t, net, "44.5.0.1")
+		home := &homeHost{Host: newHost(t, net, "10.0.0.2")}
+		other := newHost(t, net, "44.6.0.3")
 		boot := []peer.AddrInfo{{ID: helper.ID(), Addrs: helper.Addrs()}}
 		nodes := []*node.Node{
 			newNode(t, node.Config{Host: helper, NoMulticast: true, Role: node.RoleHelper}),

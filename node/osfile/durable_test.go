@@ -19,7 +19,7 @@ func only(t *testing.T, path, text string) {
 	if data, err := os.ReadFile(path); err != nil || string(data) != text {
 		t.Errorf("%s holds %q, %v, want %q", path, data, err, text)
 	}
-	if info, err := os.Lstat(path); err != nil || runtime.GOOS != "windows" && info.Mode() != 0o600 {
+	if info, err := os.Lstat(path); err != nil || (runtime.GOOS != "windows" && info.Mode() != 0o600) {
 		t.Errorf("%s: mode %v, %v, want a file of 0600", path, info.Mode(), err)
 	}
 }

@@ -13,7 +13,8 @@ func TestFilesThatExplorerHidesAreHidden(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, hidden := range []bool{false, true} {
-		name, attributes := syscall.StringToUTF16Ptr(path), uint32(syscall.FILE_ATTRIBUTE_NORMAL)
+		name := syscall.StringToUTF16Ptr(path)
+		attributes := uint32(syscall.FILE_ATTRIBUTE_NORMAL)
 		if hidden {
 			attributes = syscall.FILE_ATTRIBUTE_HIDDEN
 		}

@@ -10,7 +10,8 @@ import (
 
 func TestWaitsLastAsLongAsTheyShould(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		begun, called := time.Now(), make(chan time.Time, 1)
+		begun := time.Now()
+		called := make(chan time.Time, 1)
 		AfterFunc(3*time.Second, func() { called <- time.Now() })
 		if took := (<-called).Sub(begun); took != Factor*3*time.Second {
 			t.Errorf("AfterFunc(3 s) calls after %s", took)

@@ -22,14 +22,16 @@ func TestAttemptsPauseAsPlanned(t *testing.T) {
 		"the body sets pauses": {plan: Plan{Min: s, Max: time.Hour}, want: []time.Duration{0, s, 11 * s, 12 * s, 14 * s, 18 * s},
 			change: func(a *Attempt) {
 				if a.Number == 2 {
-					a.Pause, a.Next = 10*s, s
+					a.Pause = 10 * s
+					a.Next = s
 				}
 			}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 20*s)
 			defer cancel()
-			begun, moved := time.Now(), make(chan struct{})
+			begun := time.Now()
+			moved := make(chan struct{})
 			if c.restart > 0 {
 				time.AfterFunc(c.restart, func() { close(moved) })
 			}
@@ -42,7 +44,8 @@ func TestAttemptsPauseAsPlanned(t *testing.T) {
 			}
 			var got []time.Duration
 			for a := range Attempts(ctx, c.plan, never, next) {
-				if got = append(got, time.Since(begun)); c.change != nil {
+				got = append(got, time.Since(begun))
+				if c.change != nil {
 					c.change(a)
 				}
 			}
@@ -58,7 +61,8 @@ func TestJitterShortensPausesByUpToAHalf(t *testing.T) {
 		var pauses []time.Duration
 		last := time.Now()
 		for range Attempts(t.Context(), Plan{Min: time.Second, Tries: 100, Jitter: true}) {
-			pauses, last = append(pauses, time.Since(last)), time.Now()
+			pauses = append(pauses, time.Since(last))
+			last = time.Now()
 		}
 		if least, most := slices.Min(pauses[1:]), slices.Max(pauses); least < time.Second/2 || most > time.Second || least == most {
 			t.Errorf("the pauses last from %s to %s", least, most)
@@ -79,9 +83,11 @@ func TestOnChangeMissesNoChangeDuringATurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
-		changed, turns := make(chan struct{}), 0
+		changed := make(chan struct{})
+		turns := 0
 		for range OnChange(ctx, func() <-chan struct{} { return changed }) {
-			if turns++; turns < 3 {
+			turns++
+			if turns < 3 {
 				close(changed)
 				changed = make(chan struct{})
 			}

@@ -17,7 +17,8 @@ func TestVariableChoosesTheSet(t *testing.T) {
 		count      int
 	}{{"", false, false, 1}, {"long", true, false, 2}, {"soak", true, true, 3}} {
 		t.Setenv("TESTS", c.tests)
-		ran, soaked := false, false
+		ran := false
+		soaked := false
 		t.Run("tests="+c.tests, func(t *testing.T) {
 			Long(t, "as an example")
 			ran = true
@@ -71,7 +72,8 @@ func TestWithinAllowsForABusyMachine(t *testing.T) {
 		{[]time.Duration{3, 3, 3, 3, 3}, 5, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			tb, runs := &errorsOf{TB: t}, 0
+			tb := &errorsOf{TB: t}
+			runs := 0
 			Within(tb, 2*time.Second, "it", func() {
 				time.Sleep(patience.Factor * c.took[runs] * time.Second) // on the simulated clock
 				runs++

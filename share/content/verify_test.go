@@ -63,7 +63,8 @@ func TestLastGroupProvesTheSize(t *testing.T) {
 	data := pattern(size)
 	truth := outboardOf(data)
 	id := truth.ID()
-	left, right := parent(truth.CV(0), truth.CV(1)), parent(truth.CV(2), truth.CV(3))
+	left := parent(truth.CV(0), truth.CV(1))
+	right := parent(truth.CV(2), truth.CV(3))
 
 	var halves []CV // the two complete subtrees of 128 chunks in each group
 	for i := range int64(8) {
@@ -157,7 +158,8 @@ func TestVerifyDataProvesTheSize(t *testing.T) {
 func TestVerifySegmentsRefuses(t *testing.T) {
 	const size = 2*segmentSize + GroupSize + 5 // segments of 4096, 4096 and 2 groups
 	o := randomOutboard(size)
-	id, segs := o.ID(), o.Segments()
+	id := o.ID()
+	segs := o.Segments()
 	flipped := slices.Clone(segs)
 	flipped[1][31] ^= 1
 	for _, tt := range []struct {

@@ -112,7 +112,7 @@ func TestLongCodesAreTypedLikeOthers(t *testing.T) {
 		"4821-guitar-river-lamp-ocean-pizza-wolff": `did you mean "wolf"?`,
 	} {
 		got, err := ParseCode(typed)
-		if suggestion == "" && (got != want || err != nil) || suggestion != "" && (err == nil || !strings.Contains(err.Error(), suggestion)) {
+		if (suggestion == "" && (got != want || err != nil)) || (suggestion != "" && (err == nil || !strings.Contains(err.Error(), suggestion))) {
 			t.Errorf("ParseCode(%q) = %v, %v; want %q", typed, got, err, suggestion)
 		}
 		if !LooksLikeCode(typed) {

@@ -29,7 +29,7 @@ func TestPastedPageLinks(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if k, ok := plain.(CodeLink); ok != (want == any(&offer)) || ok && !reflect.DeepEqual(k, offer) {
+		if k, ok := plain.(CodeLink); ok != (want == any(&offer)) || (ok && !reflect.DeepEqual(k, offer)) {
 			t.Errorf("%s is read as %+v", link, plain)
 		}
 		middle := len(link) - 20

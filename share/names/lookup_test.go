@@ -23,9 +23,9 @@ var inertTable = sync.OnceValue(func() []bool {
 	table := make([]bool, unicode.MaxRune+1)
 	for r := range rune(len(table)) {
 		p := norm.NFKC.PropertiesString(string(r))
-		table[r] = p.BoundaryBefore() && p.BoundaryAfter() && p.Decomposition() == nil && p.CCC() == 0 &&
-			foldCase(string(r)) == string(r) && !isIgnorable(r) && unicode.SimpleFold(r) == r ||
-			0xAC00+21*28 <= r && r <= 0xD7A3
+		table[r] = (p.BoundaryBefore() && p.BoundaryAfter() && p.Decomposition() == nil && p.CCC() == 0 &&
+			foldCase(string(r)) == string(r) && !isIgnorable(r) && unicode.SimpleFold(r) == r) ||
+			(0xAC00+21*28 <= r && r <= 0xD7A3)
 	}
 	return table
 })

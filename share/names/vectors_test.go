@@ -90,7 +90,9 @@ func TestNameVectors(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	receiver, sender, r := sharetest.ID(t, sharetest.Key(t, 1)), sharetest.ID(t, sharetest.Key(t, 2)), c.Rendezvous()
+	receiver := sharetest.ID(t, sharetest.Key(t, 1))
+	sender := sharetest.ID(t, sharetest.Key(t, 2))
+	r := c.Rendezvous()
 	vectors.Codes = []code{{c.String(), hex.EncodeToString(c.Key()), hex.EncodeToString(r.Key), receiver, sender, r.Token(receiver, sender)}}
 	sharetest.Vectors(t, "names.json", vectors)
 	for _, b := range vectors.Bad {
@@ -122,7 +124,8 @@ func TestLinkVectors(t *testing.T) {
 		Link string `json:"link"`
 		Why  string `json:"why"`
 	}
-	one, relay := sharetest.ID(t, sharetest.Key(t, 7)), sharetest.ID(t, sharetest.Key(t, 8))
+	one := sharetest.ID(t, sharetest.Key(t, 7))
+	relay := sharetest.ID(t, sharetest.Key(t, 8))
 	id := content.Root([]byte("hello"))
 	made := func(name Name, kind Kind, addrs ...string) link {
 		k := Link{ID: id, Name: name, Kind: kind}
@@ -132,7 +135,8 @@ func TestLinkVectors(t *testing.T) {
 			for _, a := range addrs {
 				p.Addrs = append(p.Addrs, ma.StringCast(a))
 			}
-			k.Peers, l.Peers = []peer.AddrInfo{p}, []at{{one, addrs}}
+			k.Peers = []peer.AddrInfo{p}
+			l.Peers = []at{{one, addrs}}
 		}
 		l.Link = k.String()
 		return l
@@ -140,9 +144,11 @@ func TestLinkVectors(t *testing.T) {
 	const page = "https://share.example/"
 	code := Code{Number: "3601", Words: "social-frown-under"}
 	offered := func(addrs ...string) offer {
-		k, o := CodeLink{Code: code}, offer{Code: code.String()}
+		k := CodeLink{Code: code}
+		o := offer{Code: code.String()}
 		if len(addrs) > 0 {
-			k.Peers, o.Peers = []peer.AddrInfo{{ID: one}}, []at{{one, addrs}}
+			k.Peers = []peer.AddrInfo{{ID: one}}
+			o.Peers = []at{{one, addrs}}
 			for _, a := range addrs {
 				k.Peers[0].Addrs = append(k.Peers[0].Addrs, ma.StringCast(a))
 			}
@@ -152,7 +158,8 @@ func TestLinkVectors(t *testing.T) {
 	}
 	// coded returns a link with the given bytes and a correct checksum.
 	coded := func(b ...byte) string { return linkScheme + encodeLinkWithChecksum(b) }
-	plain, direct := made("talk.mp4", KindFile).Link, "/udp/4001/webrtc-direct/certhash/uEiAPAS7LsBVgWgbsi8R5ntxTTBcrkWvBXbwLuTAV9aUNhg"
+	plain := made("talk.mp4", KindFile).Link
+	direct := "/udp/4001/webrtc-direct/certhash/uEiAPAS7LsBVgWgbsi8R5ntxTTBcrkWvBXbwLuTAV9aUNhg"
 	onPage := made("talk.mp4", KindFile, "/ip4/192.0.2.7"+direct)
 	onPage.Link = strings.Replace(onPage.Link, linkScheme, page+"#", 1)
 	whole := offered("/ip4/192.0.2.7"+direct, "/ip4/198.51.100.1"+direct+"/p2p/"+relay.String()+"/p2p-circuit")

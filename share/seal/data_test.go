@@ -47,7 +47,8 @@ func readAll(r *ReaderAt) ([]byte, error) { return io.ReadAll(io.NewSectionReade
 func TestSealedBytesOpen(t *testing.T) {
 	for _, size := range testSizes {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
-			k, plain := NewKey(), sharetest.Bytes(size, "plain")
+			k := NewKey()
+			plain := sharetest.Bytes(size, "plain")
 			data := sealed(t, k, plain)
 			if int64(len(data)) != SealedSize(int64(size)) {
 				t.Errorf("%d sealed bytes, SealedSize = %d", len(data), SealedSize(int64(size)))
@@ -142,7 +143,8 @@ type brokenWriter struct{ left int }
 var errBroken = errors.New("broken")
 
 func (b *brokenWriter) Write(p []byte) (int, error) {
-	if b.left--; b.left < 0 {
+	b.left--
+	if b.left < 0 {
 		return 0, errBroken
 	}
 	return len(p), nil
@@ -237,7 +239,8 @@ func (failingReaderAt) ReadAt([]byte, int64) (int, error) { return 0, iotest.Err
 
 // Several goroutines read random ranges, so that they compete for the buffers.
 func TestRanges(t *testing.T) {
-	k, plain := NewKey(), sharetest.Bytes(5*SegmentLen, "plain")
+	k := NewKey()
+	plain := sharetest.Bytes(5*SegmentLen, "plain")
 	r := open(t, k, sealed(t, k, plain))
 	plain = append(plain, make([]byte, r.Size()-int64(len(plain)))...)
 	var readers sync.WaitGroup
@@ -246,11 +249,13 @@ func TestRanges(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 1))
 			buf := make([]byte, 3*SegmentLen)
 			for range 60 {
-				offset, n := random.IntN(len(plain)+10), random.IntN(len(buf))
+				offset := random.IntN(len(plain) + 10)
+				n := random.IntN(len(buf))
 				if random.IntN(3) == 0 {
 					offset = offset / SegmentLen * SegmentLen
 				}
-				want, wantErr := plain[min(offset, len(plain)):min(offset+n, len(plain))], error(nil)
+				want := plain[min(offset, len(plain)):min(offset+n, len(plain))]
+				wantErr := error(nil)
 				if len(want) < n {
 					wantErr = io.EOF
 				}
@@ -286,7 +291,8 @@ func TestShortReadsOpenEachSegmentOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	first, second := io.NewSectionReader(r, 0, r.Size()), io.NewSectionReader(r, 2*SegmentLen, SegmentLen)
+	first := io.NewSectionReader(r, 0, r.Size())
+	second := io.NewSectionReader(r, 2*SegmentLen, SegmentLen)
 	buf := make([]byte, 1000)
 	for range 2 * SegmentLen / len(buf) {
 		first.Read(buf)

@@ -37,7 +37,8 @@ func TestSealedDirectoryOpens(t *testing.T) {
 	if want := content.Root(encodeListing(entries)); h.ID != want {
 		t.Errorf("the ID is %s; that of the listing is %s", h.ID, want)
 	}
-	h.Name, h.Made = "taxes", testHead().Made
+	h.Name = "taxes"
+	h.Made = testHead().Made
 	r := NewRecovery()
 	h, err = OpenHead(bytes.NewReader(sealHead(t, h, r.Recipient())), r.Identity())
 	if err != nil {

@@ -79,7 +79,8 @@ func TestReadersOpenTheHead(t *testing.T) {
 func TestOnlyTheOwnerSignsHeads(t *testing.T) {
 	owner := NewRecovery()
 	bob, toBob, asBob := reader(t, 1)
-	key, pin := owner.NameKey(), PinName(owner.NameKey(), names.KindDir, "taxes")
+	key := owner.NameKey()
+	pin := PinName(owner.NameKey(), names.KindDir, "taxes")
 	seal := func(h Head, nameKey Key) Head {
 		var keys bytes.Buffer
 		if err := h.Seal(&keys, nameKey, []Recipient{owner.Recipient(), toBob}); err != nil {
@@ -237,7 +238,8 @@ func TestBadHeadsAreRefused(t *testing.T) {
 func TestMostReadersFit(t *testing.T) {
 	testset.Long(t, "takes much processor time")
 	owner := NewRecovery()
-	h, to := testHead(), []Recipient{owner.Recipient()}
+	h := testHead()
+	to := []Recipient{owner.Recipient()}
 	for len(to) < ReadersMax {
 		key := NewRecovery().PeerKey()
 		id := sharetest.ID(t, key)
@@ -245,7 +247,8 @@ func TestMostReadersFit(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		h.Readers, to = append(h.Readers, id), append(to, r)
+		h.Readers = append(h.Readers, id)
+		to = append(to, r)
 	}
 	h.Name = names.Name(strings.Repeat("\u00e9", 127))
 	got, err := OpenHead(bytes.NewReader(sealHead(t, h, to...)), owner.Identity())

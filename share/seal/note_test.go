@@ -117,7 +117,8 @@ func TestNoteVectors(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if vectors.Note, err = n.sealWithNonce(Key(key), []byte("twelve bytes")); err != nil {
+	vectors.Note, err = n.sealWithNonce(Key(key), []byte("twelve bytes"))
+	if err != nil {
 		t.Fatal(err)
 	}
 	if got, err := OpenNote(Key(key), vectors.Note); err != nil || cmp.Diff(n, got) != "" {

@@ -102,7 +102,8 @@ func TestVectors(t *testing.T) {
 	}
 
 	h := Head{Name: "taxes", Made: time.Date(2026, 12, 21, 16, 0, 0, 0, time.UTC)}
-	to, as := []Recipient{owner.Recipient()}, []Identity{owner.Identity()}
+	to := []Recipient{owner.Recipient()}
+	as := []Identity{owner.Identity()}
 	for b := range byte(2) {
 		key := sharetest.Key(t, b)
 		raw, err := key.Raw()
@@ -121,7 +122,9 @@ func TestVectors(t *testing.T) {
 		if i.Recipient().String() != r.String() {
 			t.Errorf("the identity of %s belongs to %s, not to %s", id, i.Recipient(), r)
 		}
-		to, as, h.Readers = append(to, r), append(as, i), append(h.Readers, id)
+		to = append(to, r)
+		as = append(as, i)
+		h.Readers = append(h.Readers, id)
 		vectors.Readers = append(vectors.Readers, reader{hex.EncodeToString(raw[:32]), id.String(), i.age.String(), r.String()})
 	}
 
@@ -133,7 +136,9 @@ func TestVectors(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	made.Name, made.Made, made.Readers = h.Name, h.Made, h.Readers
+	made.Name = h.Name
+	made.Made = h.Made
+	made.Readers = h.Readers
 	plain, err := made.encodeJSON()
 	if err != nil {
 		t.Fatal(err)
@@ -157,7 +162,8 @@ func TestVectors(t *testing.T) {
 	if err != nil && !*sharetest.Update {
 		t.Fatal(err)
 	}
-	if vectors.Directory.Keys = stored.Directory.Keys; len(vectors.Directory.Keys) == 0 {
+	vectors.Directory.Keys = stored.Directory.Keys
+	if len(vectors.Directory.Keys) == 0 {
 		var keys bytes.Buffer
 		if err := made.Seal(&keys, nameKey, to); err != nil {
 			t.Fatal(err)

@@ -60,7 +60,8 @@ func TestSessionsAreBounded(t *testing.T) {
 
 // A session that an earlier version has saved has only a cookie. It gets its key at the next login.
 func TestSessionWithoutKeyNeedsALogin(t *testing.T) {
-	home, now := t.TempDir(), time.Now()
+	home := t.TempDir()
+	now := time.Now()
 	ss := &Sessions{token: "token"}
 	saved := fmt.Sprintf(`[{"proof":%q,"until":%q}]`, ss.cookieMAC("old"), now.Add(time.Hour).Format(time.RFC3339))
 	if err := os.WriteFile(filepath.Join(home, SessionsName), []byte(saved), 0o600); err != nil {

@@ -9,7 +9,8 @@ import (
 )
 
 func TestSocketOutsideTheHomeHasAShortPath(t *testing.T) {
-	home, long := "/home/ann/p2p", "/home/"+strings.Repeat("a", 100)
+	home := "/home/ann/p2p"
+	long := "/home/" + strings.Repeat("a", 100)
 	for _, tt := range []struct{ name, runtimeDir, tempDir, want string }{
 		{"runtime directory", "/run/user/7", "/tmp", "/run/user/7/p2pshare/"},
 		{"none", "", "/tmp", "/tmp/p2pshare-7/"},

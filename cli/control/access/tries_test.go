@@ -21,7 +21,8 @@ func TestWrongTokensAreLimited(t *testing.T) {
 		r.RemoteAddr = from
 		r.Header.Set(header, value)
 		w := httptest.NewRecorder()
-		if g.ServeHTTP(w, r); w.Code != want {
+		g.ServeHTTP(w, r)
+		if w.Code != want {
 			t.Errorf("%s: %s from %s = %d, want %d", header, value, from, w.Code, want)
 		}
 	}

@@ -27,7 +27,7 @@ func TestDeleteTakesFieldsFromItsQuery(t *testing.T) {
 	} {
 		w := httptest.NewRecorder()
 		got, ok := Decode[request](w, httptest.NewRequest("DELETE", "/api/v1/shares"+tt.query, strings.NewReader(tt.body)))
-		if ok != tt.ok || ok && got != tt.want {
+		if ok != tt.ok || (ok && got != tt.want) {
 			t.Errorf("DELETE %s with the body %q: %+v, %v, %s", tt.query, tt.body, got, ok, w.Body)
 		}
 	}

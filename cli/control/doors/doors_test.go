@@ -26,7 +26,8 @@ func TestCallsJoinOnePage(t *testing.T) {
 			contents, _ := s.takeDoor(httptest.NewRequest("POST", "/", nil), TakeDoorRequest{d.URL[1:]})
 			return contents.(*DoorContents)
 		}
-		files, link := open(DoorRequest{Paths: []string{a}}), open(DoorRequest{Link: "p2pshare:x"})
+		files := open(DoorRequest{Paths: []string{a}})
+		link := open(DoorRequest{Link: "p2pshare:x"})
 		time.AfterFunc(settleTime/2, func() {
 			if !open(DoorRequest{Paths: []string{b, a}}).Joined {
 				t.Error("the second call opens a page of its own")
@@ -78,7 +79,8 @@ func TestOvertakenReportIsIgnored(t *testing.T) {
 		{PresenceRequest{Page: "without numbers", Visible: true}, false},
 		{PresenceRequest{Page: "without numbers"}, true},
 	} {
-		if s.rememberReport(step.report); s.WantsNotifications() != step.notifies {
+		s.rememberReport(step.report)
+		if s.WantsNotifications() != step.notifies {
 			t.Errorf("after %+v, WantsNotifications is not %v", step.report, step.notifies)
 		}
 	}

@@ -11,7 +11,8 @@ import (
 )
 
 func TestGroupIsAsHealthyAsItsWorstPart(t *testing.T) {
-	alone, one := GroupStatus{Group: "a", Leader: "x", Voters: 1, VotersUp: 1}, []weakPin{{"thesis.pdf", sharereport.Sentencef("start a member")}}
+	alone := GroupStatus{Group: "a", Leader: "x", Voters: 1, VotersUp: 1}
+	one := []weakPin{{"thesis.pdf", sharereport.Sentencef("start a member")}}
 	for name, c := range map[string]struct {
 		group GroupStatus
 		pins  weakPins

@@ -63,7 +63,8 @@ func TestAFailedTransferIsTakenUpOnce(t *testing.T) {
 	if err := ts.add(old); err != nil {
 		t.Fatal(err)
 	}
-	first, second := &transfer{id: old.id, req: old.req}, &transfer{id: old.id, req: old.req}
+	first := &transfer{id: old.id, req: old.req}
+	second := &transfer{id: old.id, req: old.req}
 	if err := ts.replaceFailed(old, first); err != nil {
 		t.Error(err)
 	}
@@ -140,7 +141,8 @@ func TestDownloadIsRetriedUntilItIsComplete(t *testing.T) {
 	}
 	attempts := 0
 	_, err := jobs.retryUntilDone(t.Context(), x, func(context.Context) (share.Got, error) {
-		if attempts++; attempts == 1 {
+		attempts++
+		if attempts == 1 {
 			return share.Got{}, share.ErrUnreachable
 		}
 		return share.Got{}, nil

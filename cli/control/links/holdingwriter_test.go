@@ -46,7 +46,8 @@ func TestStalledGuestLetsOthersHaveTheUse(t *testing.T) {
 			if _, err := w.Write([]byte("film")); err != c.refusal || during.Load() != c.during || holds.Load() != c.after {
 				t.Errorf("%s: Write = %v, with %d holds during it, and %d after it", name, err, during.Load(), holds.Load())
 			}
-			if w.release(0); holds.Load() != 0 {
+			w.release(0)
+			if holds.Load() != 0 {
 				t.Errorf("%s: %d holds are left at the end", name, holds.Load())
 			}
 		})

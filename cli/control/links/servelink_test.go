@@ -38,7 +38,8 @@ func TestLinkOnPort80(t *testing.T) {
 		r, w := httptest.NewRequest("GET", "/", nil), httptest.NewRecorder()
 		r.Host = host
 		r.Header.Set("Accept", "text/html")
-		if l.ServeHTTP(w, r); w.Code != want {
+		l.ServeHTTP(w, r)
+		if w.Code != want {
 			t.Errorf("Host %s: %d, want %d", host, w.Code, want)
 		}
 	}
@@ -68,7 +69,8 @@ func TestLinkEndsByTheClockOnTheWall(t *testing.T) {
 	l := servedLink{host: "192.0.2.1", expires: time.Now().Round(0).Add(-time.Second)}
 	r, w := httptest.NewRequest("GET", "/", nil), httptest.NewRecorder()
 	r.Host = l.host
-	if l.ServeHTTP(w, r); w.Code != http.StatusGone {
+	l.ServeHTTP(w, r)
+	if w.Code != http.StatusGone {
 		t.Errorf("after its end it answers %d, want 410", w.Code)
 	}
 }

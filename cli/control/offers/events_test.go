@@ -56,7 +56,7 @@ func TestOfferEnd(t *testing.T) {
 	for state, want := range map[share.OfferState]fault.Code{share.OfferDelivered: fault.Done, share.OfferExpired: fault.Timeout,
 		share.OfferLocked: fault.Refused, share.OfferDeclined: fault.Refused, share.OfferEnded: fault.Interrupted} {
 		sent, err := offerResult(share.Offer{State: state, Takers: []share.OfferTaker{got}})
-		if want == fault.Done && (err != nil || sent.Receivers != 1) || want != fault.Done && (err == nil || fault.Of(err).Code != want) {
+		if (want == fault.Done && (err != nil || sent.Receivers != 1)) || (want != fault.Done && (err == nil || fault.Of(err).Code != want)) {
 			t.Errorf("%s: %+v, %v, want code %d", state, sent, err, want)
 		}
 	}
@@ -71,8 +71,10 @@ func TestFriendsAreAskedBeforeMembers(t *testing.T) {
 
 // TestSealedOfferIsLeft follows a sealed offer until its holder has everything.
 func TestSealedOfferIsLeft(t *testing.T) {
-	o, start := share.Offer{ID: "k3v9", Size: 100, Sealed: true, Holder: "nas", Code: "4821-guitar-river-lamp-ocean-pizza-wolf"}, time.Now()
-	sent, upload := deliveries{}, []share.Upload{{Peer: "nas", Bytes: 40}}
+	o := share.Offer{ID: "k3v9", Size: 100, Sealed: true, Holder: "nas", Code: "4821-guitar-river-lamp-ocean-pizza-wolf"}
+	start := time.Now()
+	sent := deliveries{}
+	upload := []share.Upload{{Peer: "nas", Bytes: 40}}
 	sent.updateProgress(withHolderAsReceiver(o), upload, start)
 	p, stalled := sent.updateProgress(withHolderAsReceiver(o), upload, start.Add(sendingStall))
 	if p.Done != 40 || p.Total != 100 || len(stalled) != 1 {
@@ -93,7 +95,8 @@ func TestSealedOfferIsLeft(t *testing.T) {
 
 func TestSendingProgress(t *testing.T) {
 	o := share.Offer{Size: 100, Takers: []share.OfferTaker{{Peer: "ann", State: "accepted"}, {Peer: "bob", State: "accepted"}, {Peer: "cat", State: "delivered"}}}
-	sent, start := deliveries{}, time.Now()
+	sent := deliveries{}
+	start := time.Now()
 	for _, step := range []struct {
 		after   int // seconds
 		uploads []share.Upload
@@ -110,7 +113,7 @@ func TestSendingProgress(t *testing.T) {
 		{11, []share.Upload{{Peer: "ann", Bytes: 300}}, 105, PhaseSending, nil},
 	} {
 		p, stalled := sent.updateProgress(o, step.uploads, start.Add(time.Duration(step.after)*time.Second))
-		if p.Done != step.done || p.Total != 200 || p.Phase != step.phase || p.Phase == share.PhaseWaiting && p.Rate > 0 {
+		if p.Done != step.done || p.Total != 200 || p.Phase != step.phase || (p.Phase == share.PhaseWaiting && p.Rate > 0) {
 			t.Errorf("after %d s: %+v, want %d of 200, %s", step.after, p, step.done, step.phase)
 		}
 		if diff := cmp.Diff(step.stalled, stalled); diff != "" {
@@ -125,7 +128,8 @@ func TestStoppedReceiver(t *testing.T) {
 	offer := func(state share.OfferState) share.Offer {
 		return share.Offer{Size: 200, Code: "4821-guitar-river-lamp", Expires: start, Takers: []share.OfferTaker{{Peer: "ann", Alias: "Ann", State: state}}}
 	}
-	sent, upload := deliveries{}, []share.Upload{{Peer: "ann", Bytes: 50}}
+	sent := deliveries{}
+	upload := []share.Upload{{Peer: "ann", Bytes: 50}}
 	sent.updateProgress(offer("accepted"), upload, start)
 	pausing := disconnectTimes{}
 	var stopped []share.OfferTaker
@@ -144,7 +148,8 @@ func TestStoppedReceiver(t *testing.T) {
 		if len(found) != step.want {
 			t.Errorf("step %d: %+v have stopped, want %d", i, found, step.want)
 		}
-		before, stopped = now, append(stopped, found...)
+		before = now
+		stopped = append(stopped, found...)
 	}
 	if len(stopped) != 1 {
 		t.Fatalf("stopped: %+v, want Ann once", stopped)
@@ -167,7 +172,8 @@ func TestStoppedReceiver(t *testing.T) {
 func TestBrowsingIsNotAStoppedDownload(t *testing.T) {
 	downloading := share.Offer{Takers: []share.OfferTaker{{Peer: "ann", State: share.OfferAccepted}}}
 	browsing := share.Offer{Takers: []share.OfferTaker{{Peer: "ann", State: share.OfferWaiting, Browsing: true}}}
-	pausing, now := disconnectTimes{}, time.Now()
+	pausing := disconnectTimes{}
+	now := time.Now()
 	pausing.takeStoppedReceivers(downloading, browsing, now)
 	if stopped := pausing.takeStoppedReceivers(browsing, browsing, now.Add(time.Hour)); len(stopped) > 0 {
 		t.Errorf("reported as stopped: %v", stopped)

@@ -175,7 +175,7 @@ func TestPurePackagesHaveNoSideEffects(t *testing.T) {
 				t.Errorf("%s starts a goroutine: a pure package does not act", s.path)
 			case *ast.SelectorExpr:
 				pkg, ok := n.X.(*ast.Ident)
-				if ok && (slices.Contains(impureCalls[pkg.Name], n.Sel.Name) || pkg.Name == "rand" && !slices.Contains(seeded, n.Sel.Name)) {
+				if ok && (slices.Contains(impureCalls[pkg.Name], n.Sel.Name) || (pkg.Name == "rand" && !slices.Contains(seeded, n.Sel.Name))) {
 					t.Errorf("%s uses %s.%s: a pure package does not act", s.path, pkg.Name, n.Sel.Name)
 				}
 			}
@@ -200,7 +200,7 @@ func TestFilesAreOpenedByOsfile(t *testing.T) {
 			}
 			pkg, _ := sel.X.(*ast.Ident)
 			inOS := pkg != nil && pkg.Name == "os" && slices.Contains([]string{"Open", "OpenFile", "Create", "CreateTemp"}, sel.Sel.Name)
-			if inOS || sel.Sel.Name == "Rename" && (pkg == nil || pkg.Name != path.Base(osfile) && pkg.Name != "disk" && pkg.Name != "fsnotify") {
+			if inOS || (sel.Sel.Name == "Rename" && (pkg == nil || (pkg.Name != path.Base(osfile) && pkg.Name != "disk" && pkg.Name != "fsnotify"))) {
 				t.Errorf("%s uses %s: use package osfile", s.path, sel.Sel.Name)
 			}
 			return true

@@ -73,7 +73,8 @@ func (m marks) cover(name string) bool {
 
 // readMarks returns the marks of the module in the directory checkout, and the directories of its importable packages.
 func readMarks(t *testing.T, checkout string) (_ marks, importable []string) {
-	m, dirs := marks{}, map[string]bool{}
+	m := marks{}
+	dirs := map[string]bool{}
 	err := fs.WalkDir(os.DirFS(checkout), ".", func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:

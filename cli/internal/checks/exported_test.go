@@ -291,7 +291,8 @@ func (d apiDescription) addFields(name string, t types.Type) {
 }
 
 func (d apiDescription) formatField(s *types.Struct, i int) string {
-	f, kind := s.Field(i), "field"
+	f := s.Field(i)
+	kind := "field"
 	if f.Embedded() {
 		kind = "embeds"
 	}

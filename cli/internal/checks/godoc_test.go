@@ -60,7 +60,8 @@ func parsePackage(t *testing.T, dir string) goPackage {
 		p.files[name] = f
 		files = append(files, f)
 	}
-	if p.doc, err = doc.NewFromFiles(p.fset, files, module+"/"+dir, doc.PreserveAST); err != nil {
+	p.doc, err = doc.NewFromFiles(p.fset, files, module+"/"+dir, doc.PreserveAST)
+	if err != nil {
 		t.Fatal(err)
 	}
 	return p
@@ -84,7 +85,7 @@ func TestGoDocMentionsOnlyExistingNames(t *testing.T) {
 			if first[0] < 'a' && slices.ContainsFunc(public, func(dir string) bool { return names[path.Base(dir)][name] }) {
 				return true
 			}
-			return names[own][name] || first[0] >= 'a' && first[0] <= 'z' && !ownWord(first) // a name of another module
+			return names[own][name] || (first[0] >= 'a' && first[0] <= 'z' && !ownWord(first)) // a name of another module
 		}
 		for at, text := range p.comments() {
 			for _, file := range goFile.FindAllString(text, -1) {
@@ -136,7 +137,8 @@ func (p goPackage) names(t *testing.T) map[string]bool {
 		for _, a := range aliases(f) {
 			for name := range parsePackage(t, a.dir).names(t) {
 				if member, of := strings.CutPrefix(name, a.name+"."); of {
-					all[member], all[a.spec.Name.Name+"."+member] = true, true
+					all[member] = true
+					all[a.spec.Name.Name+"."+member] = true
 				}
 			}
 		}
@@ -352,7 +354,8 @@ func TestGoDocShowsTheFieldsOfStructs(t *testing.T) {
 	for _, dir := range public {
 		for _, f := range parsePackage(t, dir).files {
 			for _, a := range aliases(f) {
-				name, target := a.spec.Name.Name, findType(a.dir, a.name)
+				target := findType(a.dir, a.name)
+				name := a.spec.Name.Name
 				fields, isStruct := target.Decl.Specs[0].(*ast.TypeSpec).Type.(*ast.StructType)
 				if !isStruct {
 					continue

@@ -73,7 +73,7 @@ func searchesSentence(f *ast.FuncDecl) (searches bool) {
 			}
 		case *ast.CallExpr:
 			isSearch := len(n.Args) > 0 && searchingCall.MatchString(types.ExprString(n.Fun))
-			searches = searches || isSearch && isSentence(n.Args[0])
+			searches = searches || (isSearch && isSentence(n.Args[0]))
 		}
 		return true
 	})

@@ -63,7 +63,7 @@ func TestTypesAreCheckedForTheGivenSystem(t *testing.T) {
 		"darwin amd64":  "b_darwin_test.go:3:12: declared and not used: unused",
 	} {
 		goos, arch, _ := strings.Cut(system, " ")
-		if err := checkTypes(goos, arch, "."); want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
+		if err := checkTypes(goos, arch, "."); (want == "" && err != nil) || (want != "" && (err == nil || !strings.Contains(err.Error(), want))) {
 			t.Errorf("%s: %v, want %q", system, err, want)
 		}
 	}

@@ -74,7 +74,8 @@ func TestPathSettingsExpandHome(t *testing.T) {
 	if _, err := readSettingsWith(t, `folder = "~/x"`, nil); err == nil {
 		t.Error("~ is taken without a home directory")
 	}
-	con, out := &console.Console{IO: console.IO{Env: func(key string) string { return env()[key] }}}, ""
+	con := &console.Console{IO: console.IO{Env: func(key string) string { return env()[key] }}}
+	out := ""
 	cmd := &cobra.Command{Use: "get"}
 	cmd.Flags().StringVarP(&out, "output", "o", "", "save as this `PATH`")
 	if err := errors.Join(cmd.ParseFlags([]string{"--output=~/x/"}), con.ExpandHomeInPathFlags(cmd)); err != nil || out != me+"/x/" {

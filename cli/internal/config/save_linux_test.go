@@ -26,7 +26,8 @@ func TestSavedConfigKeepsItsOwner(t *testing.T) {
 
 // Containers often get config.toml as a mount of one file, which can't be replaced.
 func TestMountedConfigIsSaved(t *testing.T) {
-	outside, path := filepath.Join(t.TempDir(), FileName), filepath.Join(t.TempDir(), FileName)
+	outside := filepath.Join(t.TempDir(), FileName)
+	path := filepath.Join(t.TempDir(), FileName)
 	if err := errors.Join(os.WriteFile(outside, []byte("ipfs = false\n"), 0o600), os.WriteFile(path, nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,8 @@ func TestEditConfigKeepsEverythingElse(t *testing.T) {
 		{"the same value", "folder = 'C:\\a #1'\n", "folder = 'C:\\a #1'\n"},
 	} {
 		for _, mark := range []string{"", "\xef\xbb\xbf", "\xff\xfe", "\xfe\xff"} {
-			before, want := encodeInOriginalEncoding([]byte(mark), tt.before), encodeInOriginalEncoding([]byte(mark), tt.want)
+			before := encodeInOriginalEncoding([]byte(mark), tt.before)
+			want := encodeInOriginalEncoding([]byte(mark), tt.want)
 			got, err := editContent(before, map[string]any{"folder": `C:\a #1`})
 			if err != nil || !bytes.Equal(got, want) || !bytes.HasPrefix(got, []byte(mark)) {
 				t.Errorf("%s, mark %q: %q, %v, want %q", tt.name, mark, got, err, want)
@@ -48,13 +49,15 @@ func TestSwitchIPFSChangesOneLine(t *testing.T) {
 		}
 	}
 	on := true
-	if s, err = readSettingsWith(t, "", nil, "--ipfs=false"); err != nil {
+	s, err = readSettingsWith(t, "", nil, "--ipfs=false")
+	if err != nil {
 		t.Fatal(err)
 	}
 	if _, err := s.SwitchIPFS(&on); err == nil {
 		t.Error("SwitchIPFS accepts a change that a flag overrides, without an error")
 	}
-	if s, err = readSettingsWith(t, "", nil); err != nil {
+	s, err = readSettingsWith(t, "", nil)
+	if err != nil {
 		t.Fatal(err)
 	}
 	if next, err := s.SwitchIPFS(&on); !next || err != nil {

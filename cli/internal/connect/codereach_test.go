@@ -17,7 +17,8 @@ func TestCommandWaitsOnlyWhileItsCodeIsBeingPosted(t *testing.T) {
 	nearby := func(findings ...api.Finding) *control.Status {
 		return &control.Status{Mainline: true, Reach: share.LinkNetwork, Obstacles: finding.AsObstacles(findings)}
 	}
-	unposted, posted := nearby(finding.ReachUnposted.Report(nil)), &control.Status{Mainline: true, Reach: share.LinkAnywhere}
+	unposted := nearby(finding.ReachUnposted.Report(nil))
+	posted := &control.Status{Mainline: true, Reach: share.LinkAnywhere}
 	for name, row := range map[string]struct {
 		answers []*control.Status // the last one is repeated, and is the result
 		wait    time.Duration
@@ -29,7 +30,9 @@ func TestCommandWaitsOnlyWhileItsCodeIsBeingPosted(t *testing.T) {
 		"only loopback":     {[]*control.Status{nearby(finding.ReachOnlyLoopback.Report(nil))}, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			began, reads, last := time.Now(), 0, len(row.answers)-1
+			began := time.Now()
+			reads := 0
+			last := len(row.answers) - 1
 			got := awaitPosting(t.Context(), func() (control.Status, error) {
 				reads++
 				return *row.answers[min(reads-1, last)], nil

@@ -24,7 +24,7 @@ func TestLogFileIsRotated(t *testing.T) {
 	}
 	for _, name := range []string{path, path + ".1"} {
 		info, err := os.Stat(name)
-		if err != nil || info.Size() > logMax || info.Size() == 0 || info.Mode().Perm() != 0o600 && os.PathSeparator == '/' {
+		if err != nil || info.Size() > logMax || info.Size() == 0 || (info.Mode().Perm() != 0o600 && os.PathSeparator == '/') {
 			t.Errorf("%s: %v, %v", name, info, err)
 		}
 	}

@@ -19,7 +19,8 @@ func TestLogFoldsRepeatedLines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		log := slog.New(newRepeatFoldingHandler(slog.NewTextHandler(&out, nil))).With("group", "office")
-		total, hours := 0, testset.Count(4, 24, 24)
+		total := 0
+		hours := testset.Count(4, 24, 24)
 		for i := range hours * 3600 * 3 {
 			log.Warn("a member can't be reached", "peer", "12D3KooA", "err", fmt.Errorf("dial 10.0.0.1:%d: refused", i))
 			total++

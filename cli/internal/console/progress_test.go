@@ -58,7 +58,8 @@ func TestPipeGetsALineForEachPhase(t *testing.T) {
 func TestQuietAndJSONProgress(t *testing.T) {
 	for _, quiet := range []bool{false, true} {
 		c, out, err := newTestConsole()
-		c.JSON, c.Quiet = true, quiet
+		c.JSON = true
+		c.Quiet = quiet
 		show := c.NewProgress()
 		show.PrintEvent(fetching)
 		show.PrintEvent(&api.Note{Message: "n"})

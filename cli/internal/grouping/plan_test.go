@@ -8,7 +8,8 @@ import (
 )
 
 func TestPlanEndsWithWhatStopsTheChange(t *testing.T) {
-	all, half := groups.PlanQuorum{Voters: 2, VotersUp: 2}, groups.PlanQuorum{Voters: 2, VotersUp: 1}
+	all := groups.PlanQuorum{Voters: 2, VotersUp: 2}
+	half := groups.PlanQuorum{Voters: 2, VotersUp: 1}
 	for want, plan := range map[string]groups.PlanDone{
 		"this needs --force":                {Before: all, Unsafe: "risky"},
 		"p2pshare group grant DEVICE admin": {Before: all, Unsafe: "no admin", LeavesNoAdmin: true},

@@ -10,7 +10,9 @@ import (
 
 func TestAnotherPersonIsAddedToAShare(t *testing.T) {
 	tellStory(t, func(w *world) {
-		ann, bob, cat := w.addServer("ann"), w.addServer("bob"), w.addServer("cat")
+		ann := w.addServer("ann")
+		bob := w.addServer("bob")
+		cat := w.addServer("cat")
 		w.saveFile(ann, "plan.txt", "monday")
 		w.expect(ann, exitDone, "trust "+bob.id+" --as bobby")
 		w.expect(ann, exitNotFound, "add plan.txt --to bobbi", `did you mean bobby\?`)

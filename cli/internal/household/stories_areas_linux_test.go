@@ -51,7 +51,8 @@ func TestAreaDoesNotGrowWhenAnotherRouterGoesOff(t *testing.T) {
 
 func TestAreaIncludesACableBetweenLaptops(t *testing.T) {
 	tellStory(t, func(w *world) {
-		ann, bob := w.addSharer("--lan-only"), w.addDevice("bob", w.home)
+		ann := w.addSharer("--lan-only")
+		bob := w.addDevice("bob", w.home)
 		w.carryTo(&place{"a cable", w.internet.AddCable("169.254.0.0/16")}, ann, bob)
 		w.expect(bob, exitDone, "get a.txt")
 		w.refute(w.expect(ann, exitDone, "status"), "a.txt")
@@ -60,7 +61,8 @@ func TestAreaIncludesACableBetweenLaptops(t *testing.T) {
 
 func TestAreaLacksTheGuestNetworkOfItsRouter(t *testing.T) {
 	tellStory(t, func(w *world) {
-		ann, guests := w.addSharer("--lan-only"), w.addPlace("the guest network", "192.168.2.0/24")
+		ann := w.addSharer("--lan-only")
+		guests := w.addPlace("the guest network", "192.168.2.0/24")
 		_, hardware := ann.machine.Router()
 		w.internet.SetRouter(guests.wires, hardware)
 		w.carryTo(guests, ann)

@@ -39,7 +39,9 @@ func TestCommandsBesideEachOther(t *testing.T) {
 						other, check := second.start(d, "two")
 						remains := second
 						if ends == "second" {
-							ended, check, remains = other, checkFirst, first
+							ended = other
+							check = checkFirst
+							remains = first
 						}
 						d.interrupt(ended)
 						d.awaitPayslip(remains.shares)

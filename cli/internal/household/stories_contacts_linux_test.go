@@ -8,7 +8,9 @@ import (
 
 func TestTrustTakesTheOwnNameAndAcceptsWhatWaits(t *testing.T) {
 	tellStory(t, func(w *world) {
-		ann, bob, cat := w.addServer("ann"), w.addServer("bob"), w.addServer("cat")
+		ann := w.addServer("ann")
+		bob := w.addServer("bob")
+		cat := w.addServer("cat")
 		time.Sleep(settleTime)
 		sending := w.launch(ann, "send --to bob "+w.saveFile(ann, "a.txt", "from ann"))
 		w.repeatUntil(bob, "inbox", "waiting.*a.txt")

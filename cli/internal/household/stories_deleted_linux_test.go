@@ -80,7 +80,8 @@ func TestOnlyOldChoicesOfDeletedDownloadsAreForgotten(t *testing.T) {
 		w.must(os.Remove(filepath.Join(bob.dir, "scan")))
 		w.expect(bob, exitDone, "gc")
 		text = readBook()
-		recent, ancient := strings.Count(text, "recent-"), strings.Count(text, "ancient")
+		recent := strings.Count(text, "recent-")
+		ancient := strings.Count(text, "ancient")
 		if recent != 1100 || ancient != 0 {
 			w.t.Errorf("%d recent and %d ancient choices are left, want 1100 and 0", recent, ancient)
 		}

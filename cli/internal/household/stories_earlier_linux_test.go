@@ -124,7 +124,9 @@ func TestPinNamedLikeAVersion(t *testing.T) {
 func TestOnlyFollowWaitsForAnIncompleteVersion(t *testing.T) {
 	testset.Long(t, "takes much processor time")
 	tellStory(t, func(w *world) {
-		nas, ann, bob := w.addServer("nas"), w.addServer("ann"), w.addServer("bob")
+		nas := w.addServer("nas")
+		ann := w.addServer("ann")
+		bob := w.addServer("bob")
 		w.createGroup(nas)
 		w.expect(ann, exitDone, "group join --no-store "+w.invite(nas, "--role writer"))
 		w.expect(bob, exitDone, "group join --no-store "+w.invite(nas, "--role reader"))
@@ -144,7 +146,9 @@ func TestOnlyFollowWaitsForAnIncompleteVersion(t *testing.T) {
 func TestSealedNameMeansItsNewestCompleteVersion(t *testing.T) {
 	testset.Long(t, "takes much processor time")
 	tellStory(t, func(w *world) {
-		nas, ann, bob := w.addServer("nas"), w.addServer("ann"), w.addServer("bob")
+		nas := w.addServer("nas")
+		ann := w.addServer("ann")
+		bob := w.addServer("bob")
 		w.createGroup(nas)
 		w.expect(ann, exitDone, "group join --no-store "+w.invite(nas, "--role writer"))
 		w.expect(bob, exitDone, "group join --no-store "+w.invite(nas, "--role reader"))

@@ -30,7 +30,9 @@ func (w *world) invite(admin *device, flags string) (token string) {
 }
 
 func (w *world) addOffice() (ann, bob, eve *device) {
-	ann, bob, eve = w.addServer("ann"), w.addServer("bob"), w.addServer("eve")
+	ann = w.addServer("ann")
+	bob = w.addServer("bob")
+	eve = w.addServer("eve")
 	w.createGroup(ann, bob, eve)
 	return ann, bob, eve
 }

@@ -53,7 +53,8 @@ func countIdleWrites(t *testing.T, length time.Duration, members ...string) {
 		}
 
 		readLogs := func() string { return ann.commands[0].screen.String() + bob.commands[0].screen.String() }
-		logged, writes := readLogs(), w.beginWriteLog()
+		logged := readLogs()
+		writes := w.beginWriteLog()
 		wakeUps := map[*device]int{}
 		for idle := step; idle <= length; idle += step {
 			time.Sleep(step)

@@ -55,7 +55,8 @@ func (w *world) expect(d *device, exit int, line string, patterns ...string) str
 // awaitText waits until the screen of a command matches a pattern, and returns the last group of the match.
 func (w *world) awaitText(c *command, pattern string) string {
 	w.t.Helper()
-	matcher, tired := regexp.MustCompile("(?m)"+pattern), time.After(patience)
+	matcher := regexp.MustCompile("(?m)" + pattern)
+	tired := time.After(patience)
 	for {
 		if match := matcher.FindStringSubmatch(c.screen.String()); match != nil {
 			return match[len(match)-1]

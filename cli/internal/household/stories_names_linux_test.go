@@ -24,7 +24,8 @@ func TestMistypedNameIsToldWhatIsMeant(t *testing.T) {
 func TestShareIsFoundWhileAnotherCommandTakesOver(t *testing.T) {
 	for _, late := range []time.Duration{0, 10 * time.Millisecond} {
 		tellStory(t, func(w *world) {
-			ann, bob := w.addDevice("ann", w.home), w.addServer("bob")
+			ann := w.addDevice("ann", w.home)
+			bob := w.addServer("bob")
 			w.saveFile(ann, "short.txt", "short")
 			w.saveFile(ann, "long.txt", "long")
 			expired := time.After(10*time.Second + late)

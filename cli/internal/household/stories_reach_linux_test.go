@@ -8,7 +8,8 @@ import (
 // Ann has joined no network, but dials Cat's relay for a link. Cat can then ask her over that connection.
 func TestDeviceThatWasDialledGetsNoShareOfThisNetwork(t *testing.T) {
 	tellStory(t, func(w *world) {
-		ann, cat := w.addServer("ann"), w.addDevice("cat", w.cafe)
+		ann := w.addServer("ann")
+		cat := w.addDevice("cat", w.cafe)
 		w.joinNetwork(cat, openNetwork)
 		w.launchDaemon(cat)
 		w.saveFile(ann, "near.txt", "near")
@@ -23,7 +24,9 @@ func TestDeviceThatWasDialledGetsNoShareOfThisNetwork(t *testing.T) {
 
 func TestAcceptedOfferLeavesTheShareOfItsFolder(t *testing.T) {
 	tellStory(t, func(w *world) {
-		ann, bob, cat := w.addServer("ann"), w.addServer("bob"), w.addServer("cat")
+		ann := w.addServer("ann")
+		bob := w.addServer("bob")
+		cat := w.addServer("cat")
 		w.saveFile(ann, "Pictures/a.jpg", "a")
 		w.expect(ann, exitDone, "add Pictures")
 		sending := w.launch(ann, "send Pictures --no-link")
@@ -37,7 +40,9 @@ func TestAcceptedOfferLeavesTheShareOfItsFolder(t *testing.T) {
 
 func TestSentDownloadHasTheFilesThatItsUserHasAdded(t *testing.T) {
 	tellStory(t, func(w *world) {
-		ann, bob, cat := w.addServer("ann"), w.addServer("bob"), w.addServer("cat")
+		ann := w.addServer("ann")
+		bob := w.addServer("bob")
+		cat := w.addServer("cat")
 		w.saveFile(ann, "Trip/a.jpg", "a")
 		w.expect(ann, exitDone, "add Trip")
 		w.expect(bob, exitDone, "get Trip")
@@ -49,7 +54,9 @@ func TestSentDownloadHasTheFilesThatItsUserHasAdded(t *testing.T) {
 
 func TestDownloadedFolderGivesNoFileThatIsRestrictedLater(t *testing.T) {
 	tellStory(t, func(w *world) {
-		ann, bob, eve := w.addServer("ann"), w.addServer("bob"), w.addServer("eve")
+		ann := w.addServer("ann")
+		bob := w.addServer("bob")
+		eve := w.addServer("eve")
 		w.saveFile(ann, "papers/menu.txt", "soup")
 		w.saveFile(ann, "papers/letter.txt", "dear ann")
 		w.expect(ann, exitDone, "add papers")

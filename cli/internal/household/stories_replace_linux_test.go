@@ -39,7 +39,9 @@ func (w *world) expectSecondNames(d *device, want int) {
 func TestTwoDevicesPinTheSameNameEveryNight(t *testing.T) {
 	testset.Long(t, "takes much processor time")
 	tellStory(t, func(w *world) {
-		nas, ann, bob := w.addServer("nas"), w.addServer("ann"), w.addServer("bob")
+		nas := w.addServer("nas")
+		ann := w.addServer("ann")
+		bob := w.addServer("bob")
 		w.createGroup(nas, ann, bob)
 		w.saveFile(ann, "docs/ann", "0")
 		w.expect(ann, exitDone, pinDocs)

@@ -110,7 +110,9 @@ func TestNamedVersionKeepsTheEditThatItReplaces(t *testing.T) {
 func TestShareOfAPinBlocksARestoreOnlyUntilItIsCopied(t *testing.T) {
 	testset.Long(t, "takes much processor time")
 	tellStory(t, func(w *world) {
-		nas, ann, bob := w.addServer("nas"), w.addServer("ann"), w.addServer("bob")
+		nas := w.addServer("nas")
+		ann := w.addServer("ann")
+		bob := w.addServer("bob")
 		w.createGroup(nas, ann, bob)
 		w.saveFile(ann, "docs/a", "good")
 		restore := "get --force @office/docs#" + w.capture(ann, pinDocs, `b3:(\w{8})`)

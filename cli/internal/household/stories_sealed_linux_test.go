@@ -26,7 +26,9 @@ func (w *world) copyPhrase(from, to *device) {
 
 func TestReaderOutsideTheGroupIsNamed(t *testing.T) {
 	tellStory(t, func(w *world) {
-		ann, bob, eve := w.addServer("ann"), w.addServer("bob"), w.addServer("eve")
+		ann := w.addServer("ann")
+		bob := w.addServer("bob")
+		eve := w.addServer("eve")
 		w.createGroup(ann, bob)
 		w.saveFile(ann, "docs/a.txt", "1")
 		screen := w.expect(ann, exitDone, sealDocs+"--reader "+bob.id+" --reader "+eve.id, "group grant "+eve.id+" reader")
@@ -57,7 +59,9 @@ func TestGoingBackOnAnotherDeviceAdmitsNoReader(t *testing.T) {
 	testset.Long(t, "takes much processor time")
 	for _, laptopStaysReader := range []bool{true, false} {
 		tellStory(t, func(w *world) {
-			desk, laptop, bob := w.addServer("desk"), w.addServer("laptop"), w.addServer("bob")
+			desk := w.addServer("desk")
+			laptop := w.addServer("laptop")
+			bob := w.addServer("bob")
 			w.createGroup(laptop, desk, bob)
 			withBob := w.pinNight(laptop, "1", sealDocs+"--reader "+bob.id+" --reader "+desk.id)
 			w.copyPhrase(laptop, desk)
@@ -83,7 +87,9 @@ func TestGoingBackOnAnotherDeviceAdmitsNoReader(t *testing.T) {
 func TestGoingBackAdmitsNoReaderThroughAWriterOutsideTheGroup(t *testing.T) {
 	testset.Long(t, "takes much processor time")
 	tellStory(t, func(w *world) {
-		desk, laptop, bob := w.addServer("desk"), w.addServer("laptop"), w.addServer("bob")
+		desk := w.addServer("desk")
+		laptop := w.addServer("laptop")
+		bob := w.addServer("bob")
 		w.createGroup(desk, bob)
 		w.expect(desk, exitDone, "group grant "+laptop.id+" writer")
 		w.expect(laptop, exitDone, "group follow "+w.capture(desk, "group link", `p2pshare-group-\S+`))

@@ -24,7 +24,8 @@ func TestFindSearchesForOrdinaryWords(t *testing.T) {
 
 func TestTwoWordsAreANameInAnotherHome(t *testing.T) {
 	tellStory(t, func(w *world) {
-		ann, cat := w.addDevice("ann", w.home), w.addDevice("cat", w.cafe)
+		ann := w.addDevice("ann", w.home)
+		cat := w.addDevice("cat", w.cafe)
 		w.joinNetwork(ann, openNetwork)
 		w.joinNetwork(cat, openNetwork)
 		w.launchDaemon(ann)
@@ -63,7 +64,9 @@ func TestPrintedRecoveryKeyIsNoContentID(t *testing.T) {
 
 func TestFindLooksInsideStoredPins(t *testing.T) {
 	tellStory(t, func(w *world) {
-		ann, bob, cat := w.addServer("ann"), w.addServer("bob"), w.addServer("cat")
+		ann := w.addServer("ann")
+		bob := w.addServer("bob")
+		cat := w.addServer("cat")
 		w.createGroup(ann, bob)
 		w.saveFile(ann, "Archive/Sea/narwhal.pdf", "tusk")
 		w.expect(ann, exitDone, "pin Archive --wait")
@@ -90,7 +93,8 @@ func TestFindSaysThatSealedPinsAreNotSearched(t *testing.T) {
 
 func TestLineOfAddWorksInAnotherHome(t *testing.T) {
 	tellStory(t, func(w *world) {
-		ann, cat := w.addDevice("ann", w.home), w.addDevice("cat", w.cafe)
+		ann := w.addDevice("ann", w.home)
+		cat := w.addDevice("cat", w.cafe)
 		w.joinNetwork(ann, openNetwork)
 		w.launchDaemon(ann)
 		time.Sleep(settleTime)
@@ -107,7 +111,9 @@ func TestSendReachesADeviceByItsAddress(t *testing.T) {
 	for to, flags := range map[string]string{"192.168.1.11": "", "192.168.1.11:4001": unheard, "bob --peer 192.168.1.11:4001": unheard} {
 		t.Run(strings.ReplaceAll(to, " ", ""), func(t *testing.T) {
 			tellStory(t, func(w *world) {
-				ann, bob, eve := w.addDevice("ann", w.home), w.addDevice("bob", w.home), w.addDevice("eve", w.home)
+				ann := w.addDevice("ann", w.home)
+				bob := w.addDevice("bob", w.home)
+				eve := w.addDevice("eve", w.home)
 				w.awaitText(w.launch(eve, "receive --yes --alias 192.168.1.11"), "waiting")
 				w.awaitText(w.launch(bob, "receive --yes"+flags), "waiting")
 				w.saveFile(ann, "a.txt", "a")
@@ -121,7 +127,9 @@ func TestSendReachesADeviceByItsAddress(t *testing.T) {
 
 func TestSavedPeerIsKnownByItsName(t *testing.T) {
 	tellStory(t, func(w *world) {
-		ann, bob, cat := w.addDevice("ann", w.home), w.addDevice("bob", w.home), w.addServer("cat")
+		ann := w.addDevice("ann", w.home)
+		bob := w.addDevice("bob", w.home)
+		cat := w.addServer("cat")
 		w.awaitText(w.launch(ann, "daemon --json"+unheard), "peer_id")
 		w.expect(ann, exitDone, "add "+w.saveFile(ann, "a.txt", "a"))
 		w.expect(bob, exitDone, "config set peer 192.168.1.10:4001")

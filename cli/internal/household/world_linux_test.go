@@ -92,7 +92,8 @@ func tellOnAllCores(t *testing.T, count int) {
 }
 
 func tellHistories(t *testing.T, run teller, first uint64, count int) {
-	test, counts := t.Name(), map[string]int{}
+	test := t.Name()
+	counts := map[string]int{}
 	for seed := first; seed < first+uint64(count); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			var story *Story

@@ -22,7 +22,7 @@ func TestParseMoment(t *testing.T) {
 		"": "", "0": "", "-2h": "", "25:00": "", "yesterday afternoon": "", "0001-01-01": "",
 	} {
 		got, ok := ParseMoment(text, now)
-		if ok != (want != "") || ok && MomentText(got, now) != want {
+		if ok != (want != "") || (ok && MomentText(got, now) != want) {
 			t.Errorf("ParseMoment(%q) = %v, %t; want %q", text, got, ok, want)
 		}
 		if again, _ := ParseMoment(want, now); ok && !again.Equal(got.Truncate(time.Second)) {

@@ -37,7 +37,7 @@ func TestParseSize(t *testing.T) {
 		{"99999999T", 0, true},
 	} {
 		got, err := ParseSize(c.text)
-		if (err != nil) != c.bad || err == nil && got != c.want {
+		if (err != nil) != c.bad || (err == nil && got != c.want) {
 			t.Errorf("ParseSize(%q) = %d, %v, want %d, error %v", c.text, got, err, c.want, c.bad)
 		}
 	}

@@ -51,7 +51,7 @@ func TestParseSpan(t *testing.T) {
 		{"6ms", 6 * time.Millisecond, false},
 	} {
 		got, err := ParseSpan(c.text)
-		if (err != nil) != c.bad || err == nil && got != c.want {
+		if (err != nil) != c.bad || (err == nil && got != c.want) {
 			t.Errorf("ParseSpan(%q) = %v, %v, want %v, error %v", c.text, got, err, c.want, c.bad)
 		}
 	}

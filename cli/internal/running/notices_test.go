@@ -10,13 +10,16 @@ import (
 func TestFloodOfOffersGivesFewNotifications(t *testing.T) {
 	var f noticeFilter
 	var all []notice
-	now, notifications, passed := time.Now(), 0, 0
+	now := time.Now()
+	notifications := 0
+	passed := 0
 	for second := range 600 {
 		if second < 300 {
 			all = append(all, notice{id: strconv.Itoa(second)})
 		}
 		if news, _ := f.pickNews(all, now.Add(time.Duration(second)*time.Second)); news != nil {
-			notifications, passed = notifications+1, passed+len(news)
+			notifications++
+			passed += len(news)
 		}
 	}
 	if notifications != noticeBurst+5 || passed != 300 {
@@ -33,7 +36,9 @@ func TestNameInANoticeIsOneShortLine(t *testing.T) {
 
 func TestNoticeAfterTheLastLookAtAPageIsNotLost(t *testing.T) {
 	var f noticeFilter
-	start, seen, unseen := time.Now(), notice{id: "seen"}, notice{id: "unseen"}
+	start := time.Now()
+	seen := notice{id: "seen"}
+	unseen := notice{id: "unseen"}
 	f.markSeen([]notice{seen}, start, start.Add(1*time.Second))
 	f.markSeen([]notice{seen, unseen}, start, start.Add(3*time.Second))
 	closed, now := start.Add(2*time.Second), start.Add(4*time.Second) // the page's report arrives late

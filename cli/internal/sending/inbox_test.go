@@ -20,9 +20,14 @@ func TestSealedOffersAreListed(t *testing.T) {
 	devices := human.Devices{Trust: share.Trust{Friends: []share.Friend{{Peer: "nas", Name: "nas"}, {Peer: "ann", Name: "ann"}}}}
 	sealed := share.Offer{ID: "k3v9", From: "ann", Holder: "nas", Sealed: true, Code: "4821-guitar-river-lamp-ocean-pizza-wolf",
 		Items: film, Count: 1, Size: 3 << 20, State: share.OfferLeft, Expires: until}
-	ended, stored := sealed, sealed
-	ended.State, ended.Code = share.OfferEnded, "4821"
-	stored.State, stored.Code, stored.Items, stored.Count = share.OfferWaiting, "4821", nil, 0
+	ended := sealed
+	stored := sealed
+	ended.State = share.OfferEnded
+	ended.Code = "4821"
+	stored.State = share.OfferWaiting
+	stored.Code = "4821"
+	stored.Items = nil
+	stored.Count = 0
 	for _, row := range []struct {
 		offer share.Offer
 		want  string
@@ -36,7 +41,10 @@ func TestSealedOffersAreListed(t *testing.T) {
 		}
 	}
 	received := sealed
-	received.From, received.Alias, received.Code, received.State = "nas", "Ann\x1b", "", share.OfferDelivered
+	received.From = "nas"
+	received.Alias = "Ann\x1b"
+	received.Code = ""
+	received.State = share.OfferDelivered
 	if got, want := offerLine(received, describeSender(devices, received)), "k3v9  delivered  film.mp4, 3.0 MiB  from Ann\\x1b (by way of nas)"; got != want {
 		t.Errorf("the receiver lists\n%s\nwant\n%s", got, want)
 	}

@@ -42,7 +42,8 @@ func TestAutostartOfEachSystem(t *testing.T) {
 			t.Errorf("%s is not switched off: %v", tt.file, err)
 		}
 		err = s.enableAtLogin("/my bin/p2p", installation{path: s.path, home: home})
-		if text, _ = os.ReadFile(s.path); err != nil || strings.Contains(string(text), "a:1") {
+		text, _ = os.ReadFile(s.path)
+		if err != nil || strings.Contains(string(text), "a:1") {
 			t.Errorf("%s: %v, and it has settings of an earlier peer:\n%s", tt.file, err, text)
 		}
 	}

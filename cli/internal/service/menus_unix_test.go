@@ -45,7 +45,8 @@ func TestSwitchRemovesExactlyItsEntries(t *testing.T) {
 	foreign := entry{filepath.Join(me, ".local/share/Thunar/sendto/p2pshare.desktop"), "the user's own"}
 	writeEntry(foreign)
 	before := list()
-	m, other := Menus{"linux", t.TempDir(), desktopOf(me)}, Menus{"linux", t.TempDir(), desktopOf(me)}
+	m := Menus{"linux", t.TempDir(), desktopOf(me)}
+	other := Menus{"linux", t.TempDir(), desktopOf(me)}
 	if written, err := m.Switch(&config.Settings{}, true); err != nil || len(written) != 5 || !m.IsEnabled() {
 		t.Fatalf("wrote %q: %v", written, err)
 	}
@@ -67,14 +68,16 @@ func TestEntriesFollowAMovedProgram(t *testing.T) {
 	program, _ := os.Executable()
 	m := Menus{"linux", home, desktopOf(me)}
 	m.writeEntries(&menusRecord{Program: lost, Settings: []string{"P2PSHARE_NO_LAN=true"}})
-	found, err := m.findLostProgram(), m.replaceLostProgram(program)
+	found := m.findLostProgram()
+	err := m.replaceLostProgram(program)
 	if kept, _ := m.DaemonVariables(); found != lost || err != nil || m.findLostProgram() != "" || len(kept) != 1 {
 		t.Errorf("menus: lost %q, repair %v, settings %q", found, err, kept)
 	}
 	for _, system := range []string{"linux", "darwin", "windows"} {
 		s := chooseAutostart(system, desktopOf(me), me, home)
 		s.enableAtLogin(lost, installation{})
-		found, err := s.findLostProgram(), s.replaceLostProgram(program)
+		found := s.findLostProgram()
+		err := s.replaceLostProgram(program)
 		if text, _ := readEntry(s.path); found != lost || err != nil || !strings.Contains(text, program) {
 			t.Errorf("%s: lost %q, repair %v:\n%s", system, found, err, text)
 		}

@@ -10,7 +10,8 @@ import (
 )
 
 func TestExitCodeSaysWhetherAllIsTheSame(t *testing.T) {
-	same, offline := share.SyncedDevice{Name: "ann", Online: true, Current: true}, share.SyncedDevice{Name: "nas"}
+	same := share.SyncedDevice{Name: "ann", Online: true, Current: true}
+	offline := share.SyncedDevice{Name: "nas"}
 	current := share.Synced{State: share.FollowCurrent}
 	for name, c := range map[string]struct {
 		folder share.Synced

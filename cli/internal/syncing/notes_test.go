@@ -10,9 +10,11 @@ import (
 
 func TestDaemonNotesEachProblemOfAFolderOnce(t *testing.T) {
 	con, _, printed := newTestConsole()
-	notes, now := NewNotes(con), time.Now()
+	notes := NewNotes(con)
+	now := time.Now()
 	held := blockedFolder(share.FollowWaiting, "sync.held", heldText)
-	current, updating := share.Synced{Dir: "work", State: share.FollowCurrent}, share.Synced{Dir: "work", State: share.FollowUpdating}
+	current := share.Synced{Dir: "work", State: share.FollowCurrent}
+	updating := share.Synced{Dir: "work", State: share.FollowUpdating}
 	kept := share.Synced{Dir: "work", State: share.FollowCurrent, Kept: 2}
 	for i, step := range []struct {
 		folder  share.Synced

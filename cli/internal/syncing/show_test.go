@@ -26,7 +26,8 @@ func blockedFolder(state share.FollowState, key, problem string) share.Synced {
 func TestSyncShowsWhatAFolderNeeds(t *testing.T) {
 	asking := func(key string) share.Synced { return blockedFolder(share.FollowAsking, key, "why") }
 	lostAndAsking := asking("sync.restored")
-	lostAndAsking.Lost, lostAndAsking.LostPaths = 1, []share.Path{"film.mp4"}
+	lostAndAsking.Lost = 1
+	lostAndAsking.LostPaths = []share.Path{"film.mp4"}
 	for name, c := range map[string]struct {
 		folder       share.Synced
 		want, absent []string

@@ -53,10 +53,12 @@ func TestAgesAdvanceOnMemberThatIsAlwaysKilled(t *testing.T) {
 	const day, days = 24 * time.Hour, 10
 	for run, least := range map[time.Duration]time.Duration{8 * time.Hour: (days - 1) * day, time.Hour: day} {
 		synctest.Test(t, func(t *testing.T) {
-			dir, start := t.TempDir(), time.Now()
+			dir := t.TempDir()
+			start := time.Now()
 			for range days {
 				a := openEntryAges(dir)
-				a.Seen, a.Marks = 1, []ageMark{{}}
+				a.Seen = 1
+				a.Marks = []ageMark{{}}
 				for range run / time.Minute {
 					a.addElapsedTime(time.Now(), time.Now())
 					if err := a.saveIfDue(false); err != nil {

@@ -18,7 +18,8 @@ func membersOf(letters string) (list []report.Member, up map[pinset.Peer]bool) {
 		m := report.Member{Peer: pinset.Peer(string(rune('a' + i))), Vote: pinset.Learner, Roles: pinset.RoleReader}
 		switch l {
 		case 'V', 'v':
-			m.Vote, m.MayVote = pinset.Voter, true
+			m.Vote = pinset.Voter
+			m.MayVote = true
 		case 'W', 'w':
 			m.MayVote = true
 		}
@@ -100,7 +101,8 @@ func TestNewVotesKeepTheCountOdd(t *testing.T) {
 	} {
 		list, _ := membersOf(c.members)
 		var members []pinset.Member
-		steady, atOnce := map[pinset.Peer]time.Time{}, map[pinset.Peer]bool{}
+		steady := map[pinset.Peer]time.Time{}
+		atOnce := map[pinset.Peer]bool{}
 		now := time.Now()
 		for _, m := range list {
 			members = append(members, pinset.Member{Peer: m.Peer, Vote: m.Vote, MayVote: m.MayVote})

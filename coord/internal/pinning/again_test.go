@@ -51,7 +51,8 @@ func TestPinnedAgainIsKeptForLongerAndNotForLess(t *testing.T) {
 }
 
 func TestPinIsRepeatedForANewPinner(t *testing.T) {
-	film, other := content.ID{1}, content.ID{2}
+	film := content.ID{1}
+	other := content.ID{2}
 	ann := report.Binding{ID: film, By: "ann", Index: 7}
 	for _, x := range []struct {
 		name    string

@@ -37,10 +37,20 @@ func TestJudgeReplacement(t *testing.T) {
 	asks := func(r *Replacement) { r.MayAsk = true }
 	downloaded := func(r *Replacement) { r.IsEditedDownload = true }
 	shrunk := func(r *Replacement) { r.Difference = newDifference("a=1 b=2 c=3", "a=1") }
-	empty := func(r *Replacement) { r.Difference, r.IsEmptyDir = newDifference("a=1", ""), true }
-	emptyAgain := func(r *Replacement) { r.Difference, r.IsEmptyDir = newDifference("", ""), true }
+	empty := func(r *Replacement) {
+		r.Difference = newDifference("a=1", "")
+		r.IsEmptyDir = true
+	}
+	emptyAgain := func(r *Replacement) {
+		r.Difference = newDifference("", "")
+		r.IsEmptyDir = true
+	}
 	allowed := func(r *Replacement) { r.AllowsEmpty = true }
-	alternates := func(r *Replacement) { r.Others, r.IsBaseCurrent, r.CurrentSize = ann, false, 10 }
+	alternates := func(r *Replacement) {
+		r.Others = ann
+		r.IsBaseCurrent = false
+		r.CurrentSize = 10
+	}
 	type facts = []func(*Replacement)
 	for name, x := range map[string]struct {
 		facts facts

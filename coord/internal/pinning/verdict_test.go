@@ -13,8 +13,14 @@ import (
 func TestJudgeOriginal(t *testing.T) {
 	invite := sharereport.Sentencef("invite")
 	noon := time.Date(2030, 5, 1, 12, 0, 0, 0, time.Local)
-	haveTwo := func(f *Facts) { f.Verified, f.Proved = 2, &report.Proved{Copies: 2, Elsewhere: 1} }
-	beginCopying := func(f *Facts) { f.Verified, f.Proved = 0, nil }
+	haveTwo := func(f *Facts) {
+		f.Verified = 2
+		f.Proved = &report.Proved{Copies: 2, Elsewhere: 1}
+	}
+	beginCopying := func(f *Facts) {
+		f.Verified = 0
+		f.Proved = nil
+	}
 	for _, x := range []struct {
 		name   string
 		change func(*Facts)

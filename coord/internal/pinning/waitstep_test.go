@@ -28,7 +28,8 @@ func TestDecide(t *testing.T) {
 	proved := func(copies, elsewhere int) *report.Proved {
 		return &report.Proved{Copies: copies, Elsewhere: elsewhere}
 	}
-	complete, short := newPin("abc", "abc", ""), newPin("ab", "ab", "members")
+	complete := newPin("abc", "abc", "")
+	short := newPin("ab", "ab", "members")
 	groupOfTwo := short
 	groupOfTwo.Storing = 2
 	for _, x := range []struct {
@@ -75,7 +76,8 @@ func TestDecide(t *testing.T) {
 }
 
 func TestDamagedReplicaMayBeRepairedBeforeTheWaitFails(t *testing.T) {
-	stuck, copying := newPin("ab", "ab", "room"), newPin("abc", "ab", "")
+	stuck := newPin("ab", "ab", "room")
+	copying := newPin("abc", "ab", "")
 	stuck.Unproven = []report.Peer{"c"}
 	var w Wait
 	for _, x := range []struct {
@@ -113,7 +115,8 @@ func TestExplainTooFew(t *testing.T) {
 
 func TestWaitEndsIfNoMissingHolderHasRoom(t *testing.T) {
 	full := report.Holding{Problem: "no_room"}
-	both, one := holdings{"b": full, "c": full}, holdings{"b": full}
+	both := holdings{"b": full, "c": full}
+	one := holdings{"b": full}
 	var w Wait
 	for _, x := range []struct {
 		second   int64

@@ -96,7 +96,8 @@ func BenchmarkMillionPins(b *testing.B) {
 		index := uint64(last + len(frames) + 2)
 		for i, f := range frames[:2*DropsMax] { // pin them again with an expiry time
 			p := must(DecodeCommand(f)).(*SetPin)
-			p.Seq, p.Expires = index+uint64(i), 1
+			p.Seq = index + uint64(i)
+			p.Expires = 1
 			mustApply(b, s, index+uint64(i), p)
 		}
 		start = time.Now()
@@ -120,7 +121,9 @@ func BenchmarkMillionPins(b *testing.B) {
 			b.Fatal(err)
 		}
 		want := c.Hash()
-		s, c, frames = nil, nil, nil
+		s = nil
+		c = nil
+		frames = nil
 		before = liveHeap()
 		start = time.Now()
 		d, err := Decode(bytes.NewReader(data))

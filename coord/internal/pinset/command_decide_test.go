@@ -57,7 +57,8 @@ func TestMayDropWhenOthersHaveIt(t *testing.T) {
 	g.want(OK, "ann", c)
 	plan := NewPlan(g.Clone())
 	w, _ := plan.Place(idOf(1))
-	self, holders := w.Reserve[0], w.Holders
+	self := w.Reserve[0]
+	holders := w.Holders
 	one := []content.ID{idOf(1)}
 	check := func(what string, peer Peer, want bool) {
 		t.Helper()
@@ -103,7 +104,8 @@ func TestFetchesUseLeavingMember(t *testing.T) {
 	g.want(OK, "ann", c)
 	plan := NewPlan(g.Clone())
 	w, _ := plan.Place(idOf(1))
-	leaver, next := w.Holders[0], w.Reserve[0]
+	leaver := w.Holders[0]
+	next := w.Reserve[0]
 	g.want(OK, leaver, &Copies{Peer: leaver, Held: []content.ID{idOf(1)}})
 	g.want(OK, leaver, &SetMember{Peer: leaver, NoStore: new(true)})
 	plan = plan.Update(g.Clone())

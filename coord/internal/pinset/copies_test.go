@@ -76,7 +76,9 @@ func TestReplicasStayWithTheirPin(t *testing.T) {
 	}
 	g.want(OK, "ann", &Copies{Peer: "dan3", Unproven: []content.ID{idOf(1)}})
 	again := pinAs("b", 1)
-	again.Replicas, again.Expires, again.Source = 5, noon+1000, &Source{Peer: "cat"}
+	again.Replicas = 5
+	again.Expires = noon + 1000
+	again.Source = &Source{Peer: "cat"}
 	check := func(what, wantHeld, wantUnproven string) {
 		t.Helper()
 		if held, unproven := g.copies(1); held != wantHeld || unproven != wantUnproven {

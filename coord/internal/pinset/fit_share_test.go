@@ -45,9 +45,10 @@ func TestSharesByLevel(t *testing.T) {
 			t.Fatalf("capacities %d, classes %v: shares %d are %d, want %d", capacities, classes, list, all, room(len(list)))
 		}
 		for i := 1; i < len(list); i++ {
-			before, burden := float64(list[i-1])/float64(capacities[i-1]), float64(list[i])/float64(capacities[i])
+			before := float64(list[i-1]) / float64(capacities[i-1])
+			burden := float64(list[i]) / float64(capacities[i])
 			slack := 2/float64(capacities[i]) + 1e-9*burden
-			if before > burden+slack || !tight[i-1] && math.Abs(before-burden) > slack {
+			if before > burden+slack || (!tight[i-1] && math.Abs(before-burden) > slack) {
 				t.Fatalf("capacities %d, classes %v: shares %d; %d could have more", capacities, classes, list, i-1)
 			}
 		}

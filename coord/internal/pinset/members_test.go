@@ -95,7 +95,8 @@ func TestTokenWorksOnce(t *testing.T) {
 		AsVoter: RoleWriter | RoleReader | RoleStorage, AsStorage: RoleReader | RoleStorage,
 		AsWriter: RoleReader | RoleWriter, AsReader: RoleReader,
 	} {
-		key, joiner := Key{10, byte(role)}, Peer("new-"+role.String())
+		key := Key{10, byte(role)}
+		joiner := Peer("new-" + role.String())
 		g.want(OK, "adm", &Invite{Token: key, Role: role, Expires: noon + 10_000})
 		g.want(Exists, "adm", &Invite{Token: key, Role: role, Expires: noon + 10_000})
 		g.want(Exists, "lea", &Join{Token: key})
@@ -183,7 +184,8 @@ func TestEpochKeepsItsMembers(t *testing.T) {
 	group, _ := g.Group()
 	recovery.Signature = new(Signature(ed25519.Sign(recoverySeed, recovery.Statement(group.ID))))
 	forged := *recovery
-	forged.Admin, forged.Members = "eve", []EpochMember{{"eve", Voter}}
+	forged.Admin = "eve"
+	forged.Members = []EpochMember{{"eve", Voter}}
 	g.want(Denied, "eve", &forged)
 	g.want(OK, "sam", recovery)
 	if g.Roles("sam") != RoleAdmin|RoleWriter|RoleReader|RoleStorage || g.Roles("ann") != 0 {

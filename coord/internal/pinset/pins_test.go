@@ -105,14 +105,16 @@ func TestPinOfManyNamesKeepsHigherFactor(t *testing.T) {
 	forever.Replicas = 3
 	g.want(OK, "ann", forever)
 	brief := pinAs("b", 1)
-	brief.Replicas, brief.Expires = 1, noon+1000
+	brief.Replicas = 1
+	brief.Expires = noon + 1000
 	g.want(OK, "ann", brief)
 	if p, _ := g.Pin(idOf(1)); p.Replicas != 3 || p.Expires != 0 {
 		t.Errorf("a second name makes it %d replicas until %d, want 3 for ever", p.Replicas, p.Expires)
 	}
 	g.want(OK, "ann", &Unpin{Lookup: "a", Expect: ExpectAny})
 	again := pinAs("b", 1)
-	again.Replicas, again.Expires = 1, noon+1000
+	again.Replicas = 1
+	again.Expires = noon + 1000
 	g.want(OK, "ann", again)
 	if p, _ := g.Pin(idOf(1)); p.Replicas != 1 || p.Expires != noon+1000 {
 		t.Errorf("its only name makes it %d replicas until %d, want 1 until %d", p.Replicas, p.Expires, noon+1000)
@@ -192,7 +194,8 @@ func TestExpireDropsExpiredPins(t *testing.T) {
 		if r.Dropped > DropsMax {
 			t.Errorf("one expire drops %d", r.Dropped)
 		}
-		if dropped += r.Dropped; !r.More {
+		dropped += r.Dropped
+		if !r.More {
 			break
 		}
 	}

@@ -77,7 +77,8 @@ func (w *world) command(s *State) Command {
 	case n < 70:
 		c := &SetMember{Peer: w.peer(), Vote: Vote(w.rng.IntN(3))}
 		if w.rng.IntN(2) == 0 {
-			c.Zone, c.Addrs = new("attic"), new([]string{"/ip4/10.0.0.1/tcp/1"})
+			c.Zone = new("attic")
+			c.Addrs = new([]string{"/ip4/10.0.0.1/tcp/1"})
 		}
 		if w.rng.IntN(4) == 0 {
 			c.Roles = new(role | RoleReader)
@@ -136,7 +137,8 @@ func (w *world) frame(s *State) []byte {
 	var c Command = &Found{Group: Digest{9}, Name: "office", Recovery: recoveryKey}
 	by := Peer("ann")
 	if w.seq > 1 {
-		c, by = w.command(s), w.peer()
+		c = w.command(s)
+		by = w.peer()
 	}
 	if c, ok := c.(*Copies); ok && w.rng.IntN(2) == 0 {
 		by = c.Peer
@@ -262,7 +264,8 @@ func TestCloneIsIndependent(t *testing.T) {
 	}
 	apply(500)
 	for range 10 {
-		c, want := s.Clone(), encoded(t, s)
+		c := s.Clone()
+		want := encoded(t, s)
 		read := make(chan error)
 		go func() {
 			var b bytes.Buffer
@@ -286,7 +289,8 @@ func TestEqualStatesHaveEqualHashes(t *testing.T) {
 	var records []record
 	for i := range 200 {
 		n := newName(fmt.Sprintf("name%d", i), strings.Repeat("x", i+1))
-		n.ref, n.by = new(content.ID), internPeer("ann")
+		n.by = internPeer("ann")
+		n.ref = new(content.ID)
 		records = append(records, n)
 	}
 	for _, r := range records {
@@ -294,7 +298,8 @@ func TestEqualStatesHaveEqualHashes(t *testing.T) {
 	}
 	slices.Reverse(records)
 	other := newName("other", "other")
-	other.ref, other.by = new(content.ID), internPeer("bob")
+	other.by = internPeer("bob")
+	other.ref = new(content.ID)
 	putRecord(b, &b.names, other)
 	for _, r := range records {
 		first := *r.(*name)

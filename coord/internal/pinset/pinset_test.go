@@ -226,7 +226,8 @@ func TestCursors(t *testing.T) {
 	}
 	var names []string
 	for lookup := range g.Names("n149") {
-		if names = append(names, lookup); len(names) == 2 {
+		names = append(names, lookup)
+		if len(names) == 2 {
 			break
 		}
 	}
@@ -238,7 +239,8 @@ func TestCursors(t *testing.T) {
 	for {
 		page := 0
 		for p := range g.Pins(after) {
-			if after = p.ID; page == 7 {
+			after = p.ID
+			if page == 7 {
 				break
 			}
 			page++
@@ -317,7 +319,8 @@ func TestTranscript(t *testing.T) {
 	do("ann", &Uninvite{Token: Key{2}})
 	do("ann", &SetPin{Name: "all", Lookup: "all", ID: idOf(5), Kind: KindFile, Size: 9, Replicas: ReplicasAll})
 	for i := range 6 {
-		token, peer := Key{3, byte(i)}, Peer(fmt.Sprint("dan", 5-i))
+		token := Key{3, byte(i)}
+		peer := Peer(fmt.Sprint("dan", 5-i))
 		do("ann", &Invite{Token: token, Role: AsStorage, Expires: noon + 100})
 		do(peer, &Join{Token: token, Capacity: 1 << 30})
 		do(peer, &Copies{Peer: peer, Held: []content.ID{idOf(5), idOf(6), idOf(2)}})

@@ -54,7 +54,8 @@ func (r *hashRing) walk(id *content.ID, met []member, wanted func([]member) bool
 		start, _ := slices.BinarySearchFunc(points, at, func(p point, at uint64) int { return cmp.Compare(p.at, at) })
 		for i := range points {
 			if m := points[(start+i)%len(points)].member; !slices.Contains(met, m) {
-				if met = append(met, m); !wanted(met) {
+				met = append(met, m)
+				if !wanted(met) {
 					return met
 				}
 			}
@@ -82,7 +83,8 @@ func planOnRing(s *State) *Plan {
 			clocks = len(p.clocks)
 			ring = newHashRing(p.planned, p.clocks[clocks-1].clocks)
 		}
-		from, size := len(p.holders), a.pin.size
+		from := len(p.holders)
+		size := a.pin.size
 		all := w.placed + uint64(copies)*uint64(size)
 		met = ring.walk(a.pin.ref, met[:0], func(met []member) bool {
 			if m := met[len(met)-1]; w.hasSpaceFor(m, size, all, true) {

@@ -125,9 +125,14 @@ func (c *churnSimulation) fail(count int) {
 	up := slices.Collect(c.live())
 	c.rng.Shuffle(len(up), func(i, j int) { up[i], up[j] = up[j], up[i] })
 	for _, s := range up[:min(count, len(up)-5)] {
-		s.up, s.looked, s.downAt, s.queue, s.fetched = false, false, c.now, nil, 0
+		s.up = false
+		s.looked = false
+		s.downAt = c.now
+		s.queue = nil
+		s.fetched = 0
 		s.returns = c.now + time.Duration(c.rng.Int64N(int64(12*time.Hour)))
-		if s.lost = c.rng.IntN(4) == 0; s.lost {
+		s.lost = c.rng.IntN(4) == 0
+		if s.lost {
 			for id := range s.holds {
 				delete(c.pins[id].on, s)
 				c.checkLoss(id)
@@ -238,7 +243,8 @@ func (c *churnSimulation) fetch(t time.Duration) {
 			room -= x.size - s.fetched
 			s.fetched = 0
 			c.moved += x.size
-			s.holds[f.ID], x.on[s] = true, true
+			s.holds[f.ID] = true
+			x.on[s] = true
 			s.reported = append(s.reported, f.ID)
 		}
 		s.queue = later
@@ -268,14 +274,15 @@ func (c *churnSimulation) report() {
 				c.pins[id].source = false // the source is no longer available
 			}
 		}
-		s.reported, s.dropped = nil, nil
+		s.reported = nil
+		s.dropped = nil
 	}
 }
 
 func (c *churnSimulation) busy() bool {
 	for _, s := range c.stores {
 		m, member := c.Member(s.peer)
-		if member && (s.up && (len(s.queue) > 0 || m.Away) || !s.up && !m.Away) {
+		if member && ((s.up && (len(s.queue) > 0 || m.Away)) || (!s.up && !m.Away)) {
 			return true
 		}
 	}
@@ -330,7 +337,8 @@ func (c *churnSimulation) run(until time.Duration) {
 				c.pin()
 			}
 		}
-		if c.step(); !c.busy() && c.plan.State().Index() == c.Index() {
+		c.step()
+		if !c.busy() && c.plan.State().Index() == c.Index() {
 			event := next
 			for _, s := range c.stores {
 				if _, member := c.Member(s.peer); member && !s.up {
@@ -350,7 +358,9 @@ func TestChurn(t *testing.T) {
 	for c.busy() { // make the first replicas
 		c.step()
 	}
-	c.moved, c.ideal, c.now = 0, 0, 0
+	c.moved = 0
+	c.ideal = 0
+	c.now = 0
 	end := time.Duration(*churnDays) * 24 * time.Hour
 	c.run(end)
 	slices.Sort(c.repair)

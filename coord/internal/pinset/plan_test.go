@@ -30,7 +30,9 @@ func somePins(n int, size func(*rand.Rand) int64, replicas ...int) []Pin {
 		for j := range 4 {
 			binary.BigEndian.PutUint64(p.ID[8*j:], rng.Uint64())
 		}
-		p.Kind, p.Size, p.Replicas, p.Index, p.By = KindFile, size(rng), replicas[rng.IntN(len(replicas))], uint64(i+1), "ann"
+		p.Kind, p.Size, p.Replicas = KindFile, size(rng), replicas[rng.IntN(len(replicas))]
+		p.Index = uint64(i + 1)
+		p.By = "ann"
 	}
 	return pins
 }
@@ -256,7 +258,7 @@ func TestPlanNeverExceedsACapacity(t *testing.T) {
 	plan := NewPlan(with(pinned(list), members))
 	lacks := map[Lack]int{}
 	for _, l := range plan.Loads() {
-		if l.Bytes > l.Capacity || l.Capacity == 1000 && l.Bytes < 950 {
+		if l.Bytes > l.Capacity || (l.Capacity == 1000 && l.Bytes < 950) {
 			t.Errorf("%s has %d bytes of %d", l.Peer, l.Bytes, l.Capacity)
 		}
 	}

@@ -12,7 +12,8 @@ func TestScoresExplainThePlacement(t *testing.T) {
 	var order []Peer
 	var values []uint64
 	for _, s := range plan.Scores(list[0].ID) {
-		order, values = append(order, s.Peer), append(values, s.Thousandths)
+		order = append(order, s.Peer)
+		values = append(values, s.Thousandths)
 	}
 	if want := slices.Concat(place.Holders, place.Reserve); !slices.Equal(order, want) || !slices.IsSorted(values) || values[0] == values[4] {
 		t.Errorf("the scores of %v are %v, want rising ones of %v", order, values, want)

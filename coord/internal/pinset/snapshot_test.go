@@ -82,7 +82,8 @@ func TestDecodeChecksConsistency(t *testing.T) {
 		"display too long": func(s *State) {
 			n, _ := s.names.firstRecord()
 			m := newName(n.lookupForm(), strings.Repeat("x", 300))
-			m.ref, m.by = n.ref, n.by
+			m.ref = n.ref
+			m.by = n.by
 			putRecord(s, &s.names, m)
 		},
 		"source of two lines for a peer": func(s *State) {

@@ -40,7 +40,7 @@ func TestCopiesSurviveACrashAtEveryByte(t *testing.T) {
 					t.Fatalf("bytes %d to %d of half %d: %v", from, from+n, half, err)
 				}
 				got, err := decodeWatermark(payload)
-				if err != nil || got != 42 && (got != 41 || half == 1) {
+				if err != nil || (got != 42 && (got != 41 || half == 1)) {
 					t.Fatalf("bytes %d to %d of half %d: %d, %v, want the older or the newer", from, from+n, half, got, err)
 				}
 			}

@@ -230,7 +230,8 @@ func TestSegmentsThatEndAheadAreWhole(t *testing.T) {
 	if err := log.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if log, _, err = Open(dir, c); err != nil {
+	log, _, err = Open(dir, c)
+	if err != nil {
 		t.Fatal(err)
 	}
 	defer log.Close()

@@ -84,7 +84,8 @@ func TestKilledMemberLosesNothing(t *testing.T) {
 		}
 		lines := bufio.NewScanner(out)
 		for n := rng.IntN(150); lines.Scan(); n-- {
-			if acked, err = strconv.ParseUint(lines.Text(), 10, 64); err != nil {
+			acked, err = strconv.ParseUint(lines.Text(), 10, 64)
+			if err != nil {
 				t.Fatal(err)
 			}
 			if n == 0 {
@@ -99,7 +100,7 @@ func TestKilledMemberLosesNothing(t *testing.T) {
 		}
 		first, last := bounds(l)
 		newest, _ := snapshots.Newest()
-		if max(last, newest.Index) < acked || newest.Index > 0 && first > newest.Index+1 {
+		if max(last, newest.Index) < acked || (newest.Index > 0 && first > newest.Index+1) {
 			t.Fatalf("%d was acknowledged: the log holds %d to %d, the snapshot up to %d", acked, first, last, newest.Index)
 		}
 		if term, err := l.GetUint64([]byte("CurrentTerm")); err != nil || term < acked {

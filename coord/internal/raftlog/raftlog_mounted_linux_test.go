@@ -15,7 +15,8 @@ import (
 func mountImage(t *testing.T, dir string, size int64, mkfs ...string) string {
 	t.Helper()
 	testset.Long(t, "mounts file systems")
-	image, disk := filepath.Join(dir, "image"), filepath.Join(t.TempDir(), "disk")
+	image := filepath.Join(dir, "image")
+	disk := filepath.Join(t.TempDir(), "disk")
 	if err := errors.Join(os.WriteFile(image, nil, 0o600), os.Truncate(image, size), os.Mkdir(disk, 0o700)); err != nil {
 		t.Fatal(err)
 	}

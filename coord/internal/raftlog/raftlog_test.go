@@ -380,8 +380,12 @@ func TestRaftRunsOnIt(t *testing.T) {
 		l, snapshots := mustOpen(t, dir, small)
 		addr, transport := raft.NewInmemTransport("a")
 		c := raft.DefaultConfig()
-		c.LocalID, c.Logger, c.TrailingLogs = "a", hclog.NewNullLogger(), 20
-		c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = 50*time.Millisecond, 50*time.Millisecond, 50*time.Millisecond
+		c.Logger = hclog.NewNullLogger()
+		c.LocalID = "a"
+		c.TrailingLogs = 20
+		c.HeartbeatTimeout = 50 * time.Millisecond
+		c.ElectionTimeout = 50 * time.Millisecond
+		c.LeaderLeaseTimeout = 50 * time.Millisecond
 		if run == 0 {
 			if err := raft.BootstrapCluster(c, l, l, snapshots, transport, raft.Configuration{
 				Servers: []raft.Server{{ID: "a", Address: addr}}}); err != nil {

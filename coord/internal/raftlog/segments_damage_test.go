@@ -137,7 +137,8 @@ func TestTornTailOpens(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if tt.n == 0 {
-				tt.acked, tt.n = closingBatch(t), 6
+				tt.acked = closingBatch(t)
+				tt.n = 6
 			}
 			dir := filepath.Join(t.TempDir(), "m")
 			before, after := tornImages(t, dir, tt.acked, tt.n)
@@ -150,7 +151,8 @@ func TestTornTailOpens(t *testing.T) {
 				t.Fatalf("the last batch has %d bytes, want 300 to tear", end-start)
 			}
 			rng := seeded(t)
-			torn, step := 0, times(1, 10, 40)
+			torn := 0
+			step := times(1, 10, 40)
 			for at := start + rng.IntN(step); at < end; at += step {
 				b := bytes.Clone(whole)
 				clear(b[at:])
@@ -374,7 +376,7 @@ func FuzzReadTail(f *testing.F) {
 	f.Add(im[im.lastSegment()])
 	f.Fuzz(func(t *testing.T, b []byte) {
 		tail, err := verifyLastSegment(b, info)
-		if err == nil && (tail.end > int64(len(b)) || tail.entries > 0 && checkHeader(b, info) != nil) {
+		if err == nil && (tail.end > int64(len(b)) || (tail.entries > 0 && checkHeader(b, info) != nil)) {
 			t.Errorf("%x is read as %+v", b, tail)
 		}
 		verifyClosedSegment(b, types.SegmentInfo{BaseIndex: 1, MinIndex: 1, MaxIndex: 9, IndexStart: uint64(len(b) / 2)})

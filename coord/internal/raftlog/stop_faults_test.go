@@ -36,7 +36,10 @@ func (d *disk) config() Config {
 func (d *disk) fail(match string, write, sync error, hang chan struct{}) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.match, d.write, d.sync, d.hang = match, write, sync, hang
+	d.match = match
+	d.write = write
+	d.sync = sync
+	d.hang = hang
 }
 
 type brokenFile struct {
@@ -157,10 +160,10 @@ func TestFirstFailedWriteStopsTheLog(t *testing.T) {
 			continue
 		}
 		first, last := bounds(again)
-		if first != 1 || last < 39 || last == 39 && !strings.HasPrefix(tt.what, "conflict") {
+		if first != 1 || last < 39 || (last == 39 && !strings.HasPrefix(tt.what, "conflict")) {
 			t.Errorf("%s: afterwards the log holds %d to %d, want 1 to 40 at least", tt.what, first, last)
 		}
-		if term, err := again.GetUint64([]byte("CurrentTerm")); err != nil || term != 1 && tt.match != stateName {
+		if term, err := again.GetUint64([]byte("CurrentTerm")); err != nil || (term != 1 && tt.match != stateName) {
 			t.Errorf("%s: afterwards the term is %d, %v", tt.what, term, err)
 		}
 		mustHold(t, again, 1, last)
@@ -197,7 +200,8 @@ func TestWatchdog(t *testing.T) {
 		d := new(disk)
 		slow := make(chan struct{}, 10)
 		c := d.config()
-		c.SlowAfter, c.StopAfter = 50*time.Millisecond, time.Second
+		c.SlowAfter = 50 * time.Millisecond
+		c.StopAfter = time.Second
 		c.OnSlow = func() { slow <- struct{}{} }
 		dir := t.TempDir()
 		l, _ := mustOpen(t, dir, c)
@@ -231,7 +235,8 @@ func TestSlowWriteThatEndsIsKept(t *testing.T) {
 	d := new(disk)
 	slow := make(chan struct{}, 1)
 	c := d.config()
-	c.SlowAfter, c.StopAfter = time.Millisecond, time.Hour
+	c.SlowAfter = time.Millisecond
+	c.StopAfter = time.Hour
 	c.OnSlow = func() {
 		select {
 		case slow <- struct{}{}:

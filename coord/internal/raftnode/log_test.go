@@ -46,7 +46,8 @@ func TestCommittedEntriesAreNotReplaced(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			own, done := replacedLog{log, snapshots, make(chan error, 1)}, make(chan struct{})
+			own := replacedLog{log, snapshots, make(chan error, 1)}
+			done := make(chan struct{})
 			go func() {
 				defer close(done)
 				if err := own.DeleteRange(test.min, test.max); err != nil {

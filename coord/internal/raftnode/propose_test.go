@@ -89,7 +89,8 @@ func TestBatchWaitsForRecentWriters(t *testing.T) {
 	if q.beginBatchWait(3) != nil {
 		t.Error("writers that did not come are waited for at once again")
 	}
-	q.inFlight, q.gather = true, batchWait{}
+	q.inFlight = true
+	q.gather = batchWait{}
 	if q.beginBatchWait(1) != nil {
 		t.Error("a single writer has to wait")
 	}

@@ -65,7 +65,8 @@ func TestPipelineDelaysOldCommitIndex(t *testing.T) {
 			{"nothing new for long", nil, 4, 4, commitInterval, 0, 0, 1},
 		} {
 			time.Sleep(c.pause)
-			before, began := inner.count, time.Now()
+			before := inner.count
+			began := time.Now()
 			if c.stored > 0 {
 				time.AfterFunc(time.Millisecond, func() { a.onEntryStored(c.stored) })
 			}
@@ -79,7 +80,8 @@ func TestPipelineDelaysOldCommitIndex(t *testing.T) {
 
 		// Raft waits for this call before it hands over the leadership.
 		time.AfterFunc(time.Millisecond, func() { a.markTransferRunning() })
-		before, began := inner.count, time.Now()
+		before := inner.count
+		began := time.Now()
 		for range 2 {
 			if _, err := p.AppendEntries(&raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 4, LeaderCommitIndex: 4}, new(raft.AppendEntriesResponse)); err != nil {
 				t.Fatal(err)

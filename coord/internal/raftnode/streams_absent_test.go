@@ -41,7 +41,8 @@ func TestReturningMemberGetsEntriesImmediately(t *testing.T) {
 	a := newAckCarrier(inner)
 	a.synced = func() uint64 { return 0 }
 	a.raft.Store(n.Raft)
-	id, term := raft.ServerID(n.acks.LocalAddr()), n.Term()
+	id := raft.ServerID(n.acks.LocalAddr())
+	term := n.Term()
 	entries := func() error {
 		args := &raft.AppendEntriesRequest{Term: term, PrevLogEntry: 1, Entries: []*raft.Log{{Index: 2}}}
 		return a.AppendEntries(id, "x", args, new(raft.AppendEntriesResponse))

@@ -20,7 +20,8 @@ func TestPipelineEndsAfterUnsuccessfulAnswer(t *testing.T) {
 		defer end.CloseStreams()
 		ends[i] = end
 	}
-	stop, stopped := make(chan struct{}), make(chan struct{})
+	stop := make(chan struct{})
+	stopped := make(chan struct{})
 	defer func() { close(stop); <-stopped }()
 	go func() {
 		defer close(stopped)

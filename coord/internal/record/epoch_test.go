@@ -36,9 +36,13 @@ func TestMergeAcceptsRecoveryKeyAndPreviousAdmins(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	founder, admin, other, self := newSigner(t), newSigner(t), newSigner(t), newSigner(t)
+	founder := newSigner(t)
+	admin := newSigner(t)
+	other := newSigner(t)
+	self := newSigner(t)
 	recoverer := signer{}
-	if recoverer.key, err = SigningKey(private); err != nil {
+	recoverer.key, err = SigningKey(private)
+	if err != nil {
 		t.Fatal(err)
 	}
 	record, id, err := SealFounding(founder.key, FoundingRecord{V: FoundingFormat, Epoch: 1, Name: "office",
@@ -126,7 +130,9 @@ func TestStateVerifiesEpochRecord(t *testing.T) {
 }
 
 func TestFormerAdminCannotSplitAGroup(t *testing.T) {
-	founder, admin, self := newSigner(t), newSigner(t), newSigner(t)
+	founder := newSigner(t)
+	admin := newSigner(t)
+	self := newSigner(t)
 	public, _, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
 		t.Fatal(err)
@@ -145,7 +151,8 @@ func TestFormerAdminCannotSplitAGroup(t *testing.T) {
 		return e
 	}
 	f := File{ID: id, Record: record, Epoch: 1, Admins: []pinset.Peer{admin.peer, self.peer, founder.peer}}
-	if f, err = f.Merge([]node.Envelope{seal(self, 1)}, self.peer); err != nil {
+	f, err = f.Merge([]node.Envelope{seal(self, 1)}, self.peer)
+	if err != nil {
 		t.Fatal(err)
 	}
 	// The founder was left out of the epoch, and may be on the other side of a split.

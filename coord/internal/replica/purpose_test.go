@@ -14,7 +14,10 @@ type namedMember struct{ Member }
 func (namedMember) Name() string { return "office" }
 
 func TestNewEpochKeepsTheAgeOfAReplica(t *testing.T) {
-	id, group, epoch, since := content.ID{1}, record.GroupID{2}, pinset.Digest{3}, time.Unix(1e9, 0)
+	id := content.ID{1}
+	group := record.GroupID{2}
+	epoch := pinset.Digest{3}
+	since := time.Unix(1e9, 0)
 	cs := &Inventory{purposes: map[content.ID][]Purpose{id: {{Group: group, Since: since}}}}
 	r := &Replicator{Config: Config{Group: group, Copies: cs, Member: namedMember{}}, State: pinset.New(), epoch: epoch}
 	r.recordPurposes([]pinRef{{id: id}})

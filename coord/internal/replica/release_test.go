@@ -26,7 +26,8 @@ func TestProofCoversPlannedHolders(t *testing.T) {
 
 // A member that was off finds out how long ago a content was unpinned, but does not trust the clocks completely.
 func TestTimeOfUnpinIsKnownAfterStart(t *testing.T) {
-	film, state := content.ID{1}, pinset.New()
+	film := content.ID{1}
+	state := pinset.New()
 	noon := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 	header := func(seq uint64) pinset.Header {
 		return pinset.Header{Client: pinset.Client{1}, Seq: seq, By: "ann", At: noon.UnixMilli()}

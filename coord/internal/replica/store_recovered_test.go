@@ -42,13 +42,15 @@ func (s *recoveringStore) Unfinished(context.Context) iter.Seq2[share.Held, erro
 }
 
 func TestRecoveredReplicasCount(t *testing.T) {
-	film, part := content.ID{1}, content.ID{2}
+	film := content.ID{1}
+	part := content.ID{2}
 	s := &recoveringStore{held: map[content.ID]share.Held{}}
 	cs := NewInventory(s, "self", 0, slog.New(slog.DiscardHandler))
 	if err := cs.Load(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	s.held[film], s.held[part] = share.Held{ID: film, Bytes: 5}, share.Held{ID: part, Bytes: 2}
+	s.held[film] = share.Held{ID: film, Bytes: 5}
+	s.held[part] = share.Held{ID: part, Bytes: 2}
 	if cs.RefreshRecovered(t.Context()) || cs.Has(film) {
 		t.Error("the store was read although nothing was recovered")
 	}

@@ -171,10 +171,12 @@ func TestOpenRefusesWhatTheSenderDidNotSign(t *testing.T) {
 // accepts the result, although its bytes differ.
 func addGroupOrder(signature []byte) []byte {
 	order, _ := hex.DecodeString("edd3f55c1a631258d69cf7a2def9de1400000000000000000000000000000010")
-	out, carry := bytes.Clone(signature), 0
+	out := bytes.Clone(signature)
+	carry := 0
 	for i, b := range order {
 		sum := int(out[32+i]) + int(b) + carry
-		out[32+i], carry = byte(sum), sum>>8
+		out[32+i] = byte(sum)
+		carry = sum >> 8
 	}
 	return out
 }

@@ -36,7 +36,7 @@ func TestOpenMakesANewHome(t *testing.T) {
 	if got := readPID(filepath.Join(dir, "lock")); got != os.Getpid() {
 		t.Errorf("lock names process %d, want %d", got, os.Getpid())
 	}
-	if info, err := os.Stat(dir); err != nil || runtime.GOOS != "windows" && info.Mode().Perm() != 0o700 {
+	if info, err := os.Stat(dir); err != nil || (runtime.GOOS != "windows" && info.Mode().Perm() != 0o700) {
 		t.Errorf("home has mode %v, %v, want 0700", info.Mode(), err)
 	}
 	entries, err := os.ReadDir(dir)

@@ -226,7 +226,9 @@ func TestLoadIdentityInProcessesAtOnceGivesOneKey(t *testing.T) {
 	for i := range outputs {
 		c := exec.Command(os.Args[0], "-test.run=^TestIdentityChild$")
 		c.Env = append(os.Environ(), identityDirEnv+"="+dir)
-		c.Stdin, c.Stdout, c.Stderr = start, &outputs[i], &outputs[i]
+		c.Stdout = &outputs[i]
+		c.Stderr = &outputs[i]
+		c.Stdin = start
 		if err := c.Start(); err != nil {
 			t.Fatal(err)
 		}

@@ -37,7 +37,9 @@ func newTestHost(t *testing.T) host.Host {
 func enter(t *testing.T, c Config, entry peer.AddrInfo) (p *Client, stop func()) {
 	t.Helper()
 	h := newTestHost(t)
-	c.Host, c.Entries, c.Log = h, []peer.AddrInfo{entry}, slog.New(slog.DiscardHandler)
+	c.Host = h
+	c.Entries = []peer.AddrInfo{entry}
+	c.Log = slog.New(slog.DiscardHandler)
 	c.Store = dssync.MutexWrap(datastore.NewMapDatastore())
 	c.Dial = func(ctx context.Context, p peer.AddrInfo) error {
 		return h.Connect(network.WithForceDirectDial(ctx, "test"), p)

@@ -32,7 +32,8 @@ func localAddr(port int) []ma.Multiaddr {
 }
 
 func TestAddrBookForgetsWhatHasExpired(t *testing.T) {
-	ctx, now := t.Context(), time.Now()
+	ctx := t.Context()
+	now := time.Now()
 	store := dssync.MutexWrap(datastore.NewMapDatastore())
 	fresh := peer.AddrInfo{ID: newPeerID(t), Addrs: localAddr(1)}
 	old := peer.AddrInfo{ID: newPeerID(t), Addrs: localAddr(2)}

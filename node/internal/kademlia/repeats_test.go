@@ -13,7 +13,8 @@ type countingValidator struct {
 }
 
 func (v *countingValidator) Validate(key string, value []byte) error {
-	if v.checks++; key != string(value) {
+	v.checks++
+	if key != string(value) {
 		return errors.New("the value of another key")
 	}
 	return nil
@@ -30,7 +31,8 @@ func TestValueIsCheckedOnceForItsKey(t *testing.T) {
 			t.Error("an invalid value is accepted")
 		}
 		time.Sleep(validFor)
-		if counter.checks = 0; v.Validate("ab", []byte("ab")) != nil || counter.checks != 1 {
+		counter.checks = 0
+		if v.Validate("ab", []byte("ab")) != nil || counter.checks != 1 {
 			t.Error("a value that may have expired is not checked again")
 		}
 	})

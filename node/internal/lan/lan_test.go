@@ -242,7 +242,8 @@ func (m *membership) LeaveGroup(*net.Interface, net.Addr) error { m.left++; retu
 
 func TestGroupsAreJoinedAgain(t *testing.T) {
 	m := &membership{}
-	b, f := &Beacon{}, &family{address: group4, joined: memberships{sockets: []*socket{{packets: m}}, members: map[int]*socket{}}}
+	b := &Beacon{}
+	f := &family{address: group4, joined: memberships{sockets: []*socket{{packets: m}}, members: map[int]*socket{}}}
 	l := Link{Prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/24")}, join4: errNotTried}
 	for i, again := range []bool{false, false, true, false} {
 		b.updateMulticastMembership(&l, f, again)

@@ -47,10 +47,14 @@ func TestOneStrictSideConnects(t *testing.T) {
 	} {
 		for _, isHostStrict := range []bool{true, false} {
 			// One try in 170 misses. So more than four misses in eight tries happen once in two billion runs.
-			tries, misses, slowest := testset.Count(8, 8, 200), 0, time.Duration(0)
+			tries := testset.Count(8, 8, 200)
+			misses := 0
+			slowest := time.Duration(0)
 			for range tries {
 				simulate(t, func(t *testing.T, w *natWorld) func() {
-					easy, strict, began := w.addSite(c.easy...), w.addSite(c.strict...), time.Now()
+					easy := w.addSite(c.easy...)
+					strict := w.addSite(c.strict...)
+					began := time.Now()
 					easy.meet(t.Context(), "code", !isHostStrict, "")
 					strict.meet(t.Context(), "code", isHostStrict, "")
 					for !easy.isConnected(strict.self) && time.Since(began) < 28*time.Second {
@@ -77,7 +81,9 @@ func TestOneStrictSideConnects(t *testing.T) {
 
 func TestKnownDevicesComeBackAfterALostConnection(t *testing.T) {
 	simulate(t, func(t *testing.T, w *natWorld) func() {
-		easy, strict, meetings := w.addSite(trackingRouter), w.addSite(strictRouter), 0
+		easy := w.addSite(trackingRouter)
+		strict := w.addSite(strictRouter)
+		meetings := 0
 		for range 2 * failuresMax {
 			ctx, cancel := context.WithCancel(t.Context())
 			strict.meet(ctx, "pair", true, easy.self)
@@ -115,7 +121,8 @@ func TestNoProbeLeavesUnlessGuessingCanHelp(t *testing.T) {
 		},
 		"the dial succeeds": func(w *natWorld) (a, b *site) {
 			a, b = w.addSite(ordinaryRouter), w.addSite(strictRouter)
-			a.connected[b.self], b.connected[a.self] = true, true
+			a.connected[b.self] = true
+			b.connected[a.self] = true
 			return a, b
 		},
 	} {
@@ -267,7 +274,8 @@ func TestAGuessUsesTheRoomThatAMissAndAHitHaveLeft(t *testing.T) {
 		strict.meet(t.Context(), "pair", false, easy.self)
 		time.Sleep(40 * time.Second)
 		return func() {
-			tries, room := len(w.probes[strict.outside.Addr()]), flowsMax-triesMax-hitAfter
+			tries := len(w.probes[strict.outside.Addr()])
+			room := flowsMax - triesMax - hitAfter
 			if tries < room || tries > room+answersMax {
 				t.Errorf("%d tries, want %d", tries, room)
 			}
@@ -333,8 +341,10 @@ func TestAPeerLimitsItsGuessesPerHour(t *testing.T) {
 }
 
 func TestOnlyProbesOfThisMeetingCount(t *testing.T) {
-	host, guest := Card{nonce: "1234"}, Card{nonce: "5678", echo: "1234"}
-	there, elsewhere := netip.MustParseAddrPort("45.0.0.1:1"), netip.MustParseAddrPort("45.0.0.2:1")
+	host := Card{nonce: "1234"}
+	guest := Card{nonce: "5678", echo: "1234"}
+	there := netip.MustParseAddrPort("45.0.0.1:1")
+	elsewhere := netip.MustParseAddrPort("45.0.0.2:1")
 	host.Addrs = append(host.Addrs, toQUICAddr(there))
 	guest.Addrs = append(guest.Addrs, toQUICAddr(elsewhere))
 	later := guest

@@ -82,7 +82,8 @@ func (r *router) leave(port uint16, to netip.AddrPort) uint16 {
 		for isFirst := r.isStrict; isFirst || r.flows[flow{e.outside, to}].isAlive(); isFirst = false {
 			e.outside = uint16(portMin + rand.N(1<<16-portMin))
 		}
-		r.leaving[flow{port, to}], r.flows[flow{e.outside, to}] = e, e
+		r.leaving[flow{port, to}] = e
+		r.flows[flow{e.outside, to}] = e
 	}
 	e.used = time.Now()
 	return e.outside
@@ -129,10 +130,12 @@ func (w *natWorld) addSite(routers ...router) *site {
 	s := &site{home: w.addHome(1+len(w.sites), ""), net: w, lastPort: 10000, spares: map[uint16]*spare{},
 		adopted: map[netip.AddrPort]*spare{}, connected: map[peer.ID]bool{}, queries: map[string]int{}}
 	for _, r := range routers {
-		r.flows, r.leaving = map[flow]*entry{}, map[flow]*entry{}
+		r.flows = map[flow]*entry{}
+		r.leaving = map[flow]*entry{}
 		s.routers = append(s.routers, &r)
 	}
-	s.cfg.Sockets, s.cfg.Guessing = s, Guessing{Spares: s, Adopt: s.adopt}
+	s.cfg.Sockets = s
+	s.cfg.Guessing = Guessing{Spares: s, Adopt: s.adopt}
 	w.sites[s.outside.Addr()] = s
 	return s
 }
@@ -171,7 +174,8 @@ func (s *site) knockFrom(conn net.PacketConn, b []byte, to netip.AddrPort, ttl i
 }
 
 func (s *site) transmit(port uint16, b []byte, to netip.AddrPort, ttl int) {
-	w, message := s.net, decodeDict(b)
+	message := decodeDict(b)
+	w := s.net
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s.bytes.Add(int64(headersLen + len(b)))
@@ -195,9 +199,11 @@ func (s *site) transmit(port uint16, b []byte, to netip.AddrPort, ttl int) {
 }
 
 func (s *site) answerQuery(query dict, from, to netip.AddrPort) dict {
-	w, args := s.net, field[dict](query, "a")
+	w := s.net
+	args := field[dict](query, "a")
 	n := w.nodes[to.Addr().As4()[1]]
-	r, at := dict{"id": n.id, "token": "token"}, n.id+field[string](args, "info_hash")
+	r := dict{"id": n.id, "token": "token"}
+	at := n.id + field[string](args, "info_hash")
 	switch query["q"] {
 	case "announce_peer":
 		w.announced[at] = append(w.announced[at], encodeAddr(netip.AddrPortFrom(from.Addr(), uint16(field[int64](args, "port")))))
@@ -220,7 +226,8 @@ func (s *site) receiveLater(b []byte, from netip.AddrPort, port uint16) {
 		s.net.mu.Lock()
 		defer s.net.mu.Unlock()
 		for _, r := range slices.Backward(s.routers) {
-			if port = r.enter(port, from); port == 0 {
+			port = r.enter(port, from)
+			if port == 0 {
 				return
 			}
 		}
@@ -232,7 +239,8 @@ func (s *site) receiveLater(b []byte, from netip.AddrPort, port uint16) {
 			spare.arrived <- datagram{b, from}
 		case string(b) == handshake:
 			other := s.net.sites[from.Addr()]
-			s.connected[other.self], other.connected[s.self] = true, true
+			s.connected[other.self] = true
+			other.connected[s.self] = true
 		}
 	})
 }

@@ -37,7 +37,8 @@ func (w *world) listHostCards() (addrs []string) {
 func TestLostCardIsWrittenAgain(t *testing.T) {
 	for loss, within := range map[time.Duration]time.Duration{2 * time.Second: 4 * time.Second, time.Minute: 6 * time.Minute} {
 		synctest.Test(t, func(t *testing.T) {
-			w, began := newWorld(t), time.Now()
+			w := newWorld(t)
+			began := time.Now()
 			w.loses = func(query dict) bool { return query["q"] == "put" && time.Since(began) < loss }
 			posted := w.addHome(1, "").hostSlowly(listNoAddrs)
 			time.Sleep(loss)
@@ -105,7 +106,8 @@ func TestWaitingStaysCheapIfThingsGoWrong(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			const hours, boardHours = 2, 26
 			w := newWorld(t)
-			w.loses, w.alter = c.loses, c.alter
+			w.loses = c.loses
+			w.alter = c.alter
 			h := w.addHome(1, "")
 			h.hostSlowly(c.addrs)
 			time.Sleep(hours * time.Hour)

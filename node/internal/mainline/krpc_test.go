@@ -33,7 +33,8 @@ func TestDamagedMessagesAreDropped(t *testing.T) {
 }
 
 func FuzzDecoder(f *testing.F) {
-	id, random := strings.Repeat("x", idLen), rand.New(rand.NewPCG(1, 1))
+	id := strings.Repeat("x", idLen)
+	random := rand.New(rand.NewPCG(1, 1))
 	card := Card{AddrInfo: peer.AddrInfo{ID: "\x00\x01a", Addrs: []ma.Multiaddr{ma.StringCast("/ip4/44.0.0.1/tcp/1")}}, nonce: "1234"}
 	valid := encode(nil, dict{"y": "r", "ip": "abcdef", "r": dict{"id": id, "nodes": id + "abcdef"}, "v": boardVersion, "c": []any{card.encode()}})
 	for range 500 {

@@ -17,9 +17,11 @@ func withFittingID(n node) node {
 
 func TestChosenIDsDoNotEndALookup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, target := newWorld(t), newBoard([]byte("secret")).target()
+		w := newWorld(t)
+		target := newBoard([]byte("secret")).target()
 		clear(w.silent)
-		honest, chosen := w.nodes[:40], w.nodes[40:][:closest]
+		honest := w.nodes[:40]
+		chosen := w.nodes[40:][:closest]
 		for i := range honest {
 			honest[i] = withFittingID(honest[i])
 		}

@@ -88,10 +88,11 @@ func (h *home) send(b []byte, to netip.AddrPort) {
 	h.world.mu.Lock()
 	defer h.world.mu.Unlock()
 	query := decodeDict(b)
-	if h.bytes.Add(int64(headersLen + len(b))); !mayContact(to) || query["ro"] != int64(1) {
+	h.bytes.Add(int64(headersLen + len(b)))
+	if !mayContact(to) || query["ro"] != int64(1) {
 		h.t.Errorf("sent %q to %s", b, to)
 	}
-	if h.silent[to] || h.loses != nil && h.loses(query) {
+	if h.silent[to] || (h.loses != nil && h.loses(query)) {
 		return
 	}
 	asked := h.nodes[to.Addr().As4()[1]]
@@ -108,7 +109,8 @@ func (h *home) send(b []byte, to netip.AddrPort) {
 }
 
 func (w *world) respond(n node, args dict) dict {
-	seq, target := field[int64](args, "seq"), field[string](args, "target")
+	seq := field[int64](args, "seq")
+	target := field[string](args, "target")
 	if key := field[string](args, "k"); key != "" {
 		if at := n.id + (board{public: []byte(key)}).target(); seq > field[int64](w.items[at], "seq") {
 			w.items[at] = args
@@ -176,7 +178,8 @@ func TestMeetingNoticesANewOutsideAddress(t *testing.T) {
 
 func TestWaitingCostsLessThanTenMegabytesADay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, hours := newWorld(t), int64(testset.Count(2, 24, 24))
+		w := newWorld(t)
+		hours := int64(testset.Count(2, 24, 24))
 		host, guest := w.addHome(1, ""), w.addHome(2, "")
 		go host.Run(t.Context())
 		go guest.Run(t.Context())
@@ -186,7 +189,8 @@ func TestWaitingCostsLessThanTenMegabytesADay(t *testing.T) {
 		const boardHours = 26 // see ListDays
 		for _, h := range []*home{host, guest} {
 			bytes := h.bytes.Load() * boardHours / hours
-			if t.Log(bytes, "bytes a day"); bytes > 10e6 {
+			t.Log(bytes, "bytes a day")
+			if bytes > 10e6 {
 				t.Fail()
 			}
 		}
@@ -195,7 +199,8 @@ func TestWaitingCostsLessThanTenMegabytesADay(t *testing.T) {
 
 func TestRememberedNodesReplaceSilentEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, dir := newWorld(t), t.TempDir()
+		w := newWorld(t)
+		dir := t.TempDir()
 		countNodes := func(dir string) int {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
@@ -220,7 +225,8 @@ func TestStatusNoticesALostLine(t *testing.T) {
 			for addr := range w.silent {
 				w.silent[addr] = isCut
 			}
-			if h.Test(t.Context()); (h.Status().Nodes == 0) != isCut {
+			h.Test(t.Context())
+			if (h.Status().Nodes == 0) != isCut {
 				t.Errorf("the line is cut: %t; status: %+v", isCut, h.Status())
 			}
 		}
@@ -249,7 +255,8 @@ func TestOnlyTheNewestGenuineItemCounts(t *testing.T) {
 		card.Addrs = append(card.Addrs, ma.StringCast(fmt.Sprint("/ip6/2a00::1/tcp/", i+1)))
 	}
 	a := attendee{board: newBoard([]byte("secret"))}
-	full, raised := a.board.seal(slices.Repeat([]Card{card}, cardsMax), 2), a.board.seal(nil, 1)
+	full := a.board.seal(slices.Repeat([]Card{card}, cardsMax), 2)
+	raised := a.board.seal(nil, 1)
 	raised.seq = 3
 	a.read(full, a.board.seal(nil, 1), raised, newBoard([]byte("other")).seal(nil, 4), item{seq: 5})
 	if a.item.seq != 2 || len(a.cards) != cardsMax || len(full.value) > 900 {
@@ -259,7 +266,9 @@ func TestOnlyTheNewestGenuineItemCounts(t *testing.T) {
 
 func TestPairSecretBelongsToOnePairAndDay(t *testing.T) {
 	w := newWorld(t)
-	ann, bob, eve := w.addHome(1, ""), w.addHome(2, ""), w.addHome(3, "")
+	ann := w.addHome(1, "")
+	bob := w.addHome(2, "")
+	eve := w.addHome(3, "")
 	secret := func(own, other *home, day string) string {
 		s, err := PairSecret(own.key, other.self, day)
 		if err != nil {

@@ -39,7 +39,9 @@ func TestNewOutsideAddressIsNoticedAlthoughAnswersLackIt(t *testing.T) {
 
 func TestOneNodeCannotCauseANewCard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, writes, lies := newWorld(t), 0, uint16(0)
+		w := newWorld(t)
+		writes := 0
+		lies := uint16(0)
 		var liar node
 		w.alter = func(from node, query, message dict) {
 			if query["q"] == "put" {

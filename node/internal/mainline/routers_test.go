@@ -34,14 +34,16 @@ type lossyHome struct {
 }
 
 func (h *lossyHome) reaches(closed netip.AddrPort, ttl int) bool {
-	reaches, hadMissed := h.home.reaches(closed, ttl), h.hasMissed
+	reaches := h.home.reaches(closed, ttl)
+	hadMissed := h.hasMissed
 	h.hasMissed = hadMissed || reaches
 	return reaches && hadMissed
 }
 
 func TestLostRefusalAddsNoRouter(t *testing.T) {
 	h := newWorld(t).addHome(1, "")
-	h.depth, h.cfg.Sockets = 2, &lossyHome{home: h}
+	h.depth = 2
+	h.cfg.Sockets = &lossyHome{home: h}
 	if got := h.countRouters(h.outside.Addr()); got != 2 {
 		t.Errorf("countRouters = %d, want 2", got)
 	}

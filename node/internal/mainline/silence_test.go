@@ -9,8 +9,10 @@ import (
 
 func TestHandshakesPauseAfterAnUnansweredTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ann, bob := &net.UDPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 1}, &net.UDPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 2}
-		handshake, data := []byte{0xc0}, []byte{0x40}
+		ann := &net.UDPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 1}
+		bob := &net.UDPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 2}
+		handshake := []byte{0xc0}
+		data := []byte{0x40}
 		var s silences
 		for name, end := range map[string]func(){
 			"the next turn": func() { s.beginTurn(toAddrPort(ann)) },
@@ -22,7 +24,8 @@ func TestHandshakesPauseAfterAnUnansweredTurn(t *testing.T) {
 			if !s.holdsBack(handshake, ann) || s.holdsBack(data, ann) || s.holdsBack(handshake, bob) {
 				t.Error("exactly the handshakes with ann must be held back")
 			}
-			if end(); s.holdsBack(handshake, ann) {
+			end()
+			if s.holdsBack(handshake, ann) {
 				t.Errorf("%s has not ended the silence", name)
 			}
 		}

@@ -21,7 +21,9 @@ func TestBothSidesLearnOfAFailedAttempt(t *testing.T) {
 		"the guest's dial succeeds": {2, hostTurn + 3*time.Second, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			w, began, failures := newWorld(t), time.Now(), make(chan Failure, 10)
+			w := newWorld(t)
+			began := time.Now()
+			failures := make(chan Failure, 10)
 			for i, h := range []*home{w.addHome(1, ""), w.addHome(c.guestHome, "")} {
 				go h.Meet(t.Context(), Meeting{Secret: []byte("secret"), Self: h.self, IsHost: i == 0, EagerFor: time.Minute,
 					Addrs:       func() []ma.Multiaddr { return nil },

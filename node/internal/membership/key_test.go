@@ -25,7 +25,8 @@ func TestVector(t *testing.T) {
 }
 
 func TestSealedDatagramsOpenOnlyWithTheKey(t *testing.T) {
-	k, datagram := NewKey(), []byte(`{"alias":"ann"}`)
+	k := NewKey()
+	datagram := []byte(`{"alias":"ann"}`)
 	sealed := k.Seal(datagram)
 	if opened, ok := k.Open(sealed); !ok || !bytes.Equal(opened, datagram) || len(sealed) != len(datagram)+k.Overhead() || bytes.Contains(sealed, []byte("ann")) {
 		t.Errorf("Open(%q) = %q, %v", sealed, opened, ok)

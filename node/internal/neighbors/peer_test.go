@@ -51,15 +51,18 @@ var testPeers atomic.Int64
 func join(t testing.TB, port int, c Config) *testPeer {
 	t.Helper()
 	p := &testPeer{addr: ma.StringCast(fmt.Sprintf("/ip4/127.0.0.1/tcp/%d", 20000+testPeers.Add(1)))}
-	c.Port, c.Log = port, slog.New(slog.DiscardHandler)
+	c.Port = port
+	c.Log = slog.New(slog.DiscardHandler)
 	if c.Listens == nil {
 		c.Listens = func() []ma.Multiaddr { return []ma.Multiaddr{p.addr} }
 	}
 	var err error
-	if c.Key, _, err = crypto.GenerateEd25519Key(rand.Reader); err != nil {
+	c.Key, _, err = crypto.GenerateEd25519Key(rand.Reader)
+	if err != nil {
 		t.Fatal(err)
 	}
-	if p.Network, err = Open(c); err != nil {
+	p.Network, err = Open(c)
+	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
@@ -85,7 +88,8 @@ func awaitNeighbors(t testing.TB, p *testPeer, what string, ok func([]Neighbor) 
 	defer cancel()
 	var last []Neighbor
 	for all := range p.Watch(ctx) {
-		if last = all; ok(all) {
+		last = all
+		if ok(all) {
 			return all
 		}
 	}

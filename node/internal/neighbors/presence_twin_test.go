@@ -8,7 +8,8 @@ import (
 
 func TestOwnDatagramsAreNoTwin(t *testing.T) {
 	start := time.Now()
-	own, from := start.UnixMilli(), netip.MustParseAddr("192.0.2.1")
+	own := start.UnixMilli()
+	from := netip.MustParseAddr("192.0.2.1")
 	type datagram struct {
 		boot, n int64
 		signed  time.Duration // after start

@@ -13,7 +13,7 @@ func TestCheckProbe(t *testing.T) {
 		"10.0.0.0/8": false, "192.168.0.0/15": false, "8.8.8.0/24": false, "172.32.0.0/24": false, "2001:db8::/120": false, "fd00::/64": false,
 	} {
 		err := CheckProbe(netip.MustParsePrefix(text))
-		if allowed != (err == nil) || err != nil && !errors.Is(err, ErrProbeRange) {
+		if allowed != (err == nil) || (err != nil && !errors.Is(err, ErrProbeRange)) {
 			t.Errorf("CheckProbe(%s) = %v, want allowed: %t", text, err, allowed)
 		}
 	}

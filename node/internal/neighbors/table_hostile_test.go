@@ -20,7 +20,8 @@ import (
 func TestARecordedHelloDoesNotSilenceItsSender(t *testing.T) {
 	port := lanPort(t)
 	join(t, port, Config{})
-	zoe, eve := newAttacker(t, port), newAttackerAt(t, port, "127.0.0.2")
+	zoe := newAttacker(t, port)
+	eve := newAttackerAt(t, port, "127.0.0.2")
 	hello, err := presence{Type: presenceHello, Boot: 1, N: 1, Addrs: attackerAddrs, Ask: "0011"}.seal(zoe.key)
 	if err != nil {
 		t.Fatal(err)
@@ -37,7 +38,8 @@ func TestARecordedHelloDoesNotSilenceItsSender(t *testing.T) {
 // A datagram that was sent by unicast to another peer, and is forwarded by it, must not change a neighbor's
 // address.
 func TestARelayedDatagramDoesNotMoveANeighbor(t *testing.T) {
-	table, now := newTable(), time.Now()
+	table := newTable()
+	now := time.Now()
 	table.applyMessage(proven(from("ann", 1, 1, presenceHere)), now)
 	relayed := from("ann", 1, 2, presenceHere)
 	relayed.from = benIP
@@ -76,7 +78,8 @@ func TestWantContinuesWhileTheNetworkCloses(t *testing.T) {
 	n := join(t, port, Config{})
 	key, _ := mh.Sum([]byte("x"), mh.SHA2_256, -1)
 	wanting, stop := context.WithCancel(t.Context())
-	done, rounds := make(chan struct{}), make(chan struct{})
+	done := make(chan struct{})
+	rounds := make(chan struct{})
 	go func() {
 		defer close(done)
 		for wanting.Err() == nil {
@@ -196,7 +199,8 @@ func TestKnownSourcesAreBoundedTogether(t *testing.T) {
 
 // An attacker with 512 addresses, which all provide requested keys, must not evict earlier neighbors.
 func TestSybilsEvictThemselves(t *testing.T) {
-	table, now := newTable(), time.Now()
+	table := newTable()
+	now := time.Now()
 	add := func(id string, i int, kind presenceType) {
 		now = now.Add(time.Millisecond)
 		h := proven(from(peer.ID(id), 1, 1, kind))
@@ -241,7 +245,8 @@ func TestIdentitiesWithoutEndDoNotFillTheMemory(t *testing.T) {
 			addrs = append(addrs, ma.StringCast(fmt.Sprintf("/ip4/127.0.0.1/tcp/%d", 1+(i*8+p)%65535)))
 		}
 		h := proven(from(peer.ID(fmt.Sprintf("peer-%032d", i)), 1, 1, presenceHere))
-		h.addrs, h.Addrs = addrs, addrs
+		h.addrs = addrs
+		h.Addrs = addrs
 		l.mu.Lock()
 		what := l.table.applyMessage(h, now)
 		l.mu.Unlock()

@@ -29,7 +29,8 @@ func proven(h message) message {
 // TestNeighborsHear sends datagrams to a table, and checks the effect of each and the number of neighbors.
 func TestNeighborsHear(t *testing.T) {
 	asks := from("visitor", 1, 1, presenceHello)
-	asks.Addrs, asks.addrs = nil, nil
+	asks.Addrs = nil
+	asks.addrs = nil
 	newRev := from("ann", 5, 5, presenceHere)
 	newRev.Rev = 9
 	for _, story := range []struct {
@@ -100,7 +101,8 @@ func TestNeighborsHear(t *testing.T) {
 			{proven(asks), effectSeen, 0},
 		}},
 	} {
-		table, now := newTable(), time.Now()
+		table := newTable()
+		now := time.Now()
 		for i, step := range story.steps {
 			if got := table.applyMessage(step.message, now); got != step.want || len(table.byID) != step.count {
 				t.Errorf("%s: step %d: hear = %d, %d neighbors, want %d, %d", story.name, i, got, len(table.byID), step.want, step.count)
@@ -111,7 +113,8 @@ func TestNeighborsHear(t *testing.T) {
 }
 
 func TestNeighborsAreBoundedAndTheLeastUsefulLeaves(t *testing.T) {
-	table, now := newTable(), time.Now()
+	table := newTable()
+	now := time.Now()
 	add := func(i int, ip netip.AddrPort) {
 		now = now.Add(time.Millisecond)
 		h := proven(from(peer.ID(fmt.Sprintf("peer-%04d", i)), 1, 1, presenceHere))
@@ -158,13 +161,16 @@ func TestNeighborsAreBoundedAndTheLeastUsefulLeaves(t *testing.T) {
 }
 
 func TestNeighborsExpire(t *testing.T) {
-	table, now := newTable(), time.Now()
+	table := newTable()
+	now := time.Now()
 	table.applyMessage(proven(from("ann", 1, 1, presenceHere)), now)
 	second := proven(from("ann", 1, 2, presenceHere))
-	second.link, second.addrs = "wlan0", []ma.Multiaddr{ma.StringCast("/ip4/192.168.1.5/tcp/24001")}
+	second.link = "wlan0"
+	second.addrs = []ma.Multiaddr{ma.StringCast("/ip4/192.168.1.5/tcp/24001")}
 	table.applyMessage(second, now.Add(neighborAge/2))
 	third := from("ann", 1, 3, presenceHere)
-	third.link, third.addrs = second.link, second.addrs
+	third.link = second.link
+	third.addrs = second.addrs
 	if got := table.applyMessage(third, now.Add(neighborAge)); got != effectChanged {
 		t.Errorf("hear = %d once one of two links is silent, want %d", got, effectChanged)
 	}
@@ -180,10 +186,12 @@ func TestNeighborsExpire(t *testing.T) {
 }
 
 func TestNeighborsWithoutMulticastGetUnicast(t *testing.T) {
-	table, now := newTable(), time.Now()
+	table := newTable()
+	now := time.Now()
 	table.applyMessage(proven(from("ann", 1, 1, presenceHere)), now)
 	ben := proven(from("ben", 1, 1, presenceHere))
-	ben.from, ben.group = benIP, true
+	ben.from = benIP
+	ben.group = true
 	table.applyMessage(ben, now.Add(2*hereEvery))
 	if got := table.addrsNeedingUnicast(now.Add(2*hereEvery + time.Second)); len(got) != 1 || got[0] != annIP {
 		t.Errorf("deaf = %v, want %v", got, annIP)

@@ -47,7 +47,9 @@ func TestInterfacesAreThoseOfTheSystem(t *testing.T) {
 }
 
 func TestListenAddressOfAllInterfacesIsResolved(t *testing.T) {
-	fixed, all, loopback := ma.StringCast("/ip4/192.0.2.1/tcp/4001"), ma.StringCast("/ip4/0.0.0.0/tcp/4002"), ma.StringCast("/ip4/127.0.0.1/tcp/4002")
+	fixed := ma.StringCast("/ip4/192.0.2.1/tcp/4001")
+	all := ma.StringCast("/ip4/0.0.0.0/tcp/4002")
+	loopback := ma.StringCast("/ip4/127.0.0.1/tcp/4002")
 	got, err := ResolveListen([]ma.Multiaddr{fixed, all})
 	if err != nil || !slices.ContainsFunc(got, fixed.Equal) || !slices.ContainsFunc(got, loopback.Equal) || slices.ContainsFunc(got, all.Equal) {
 		t.Errorf("ResolveListen = %s, %v", got, err)

@@ -9,7 +9,9 @@ import (
 
 func TestAMachineHasMovedWhenItsAddressesChangeOrItSlept(t *testing.T) {
 	start := time.Now()
-	home, away, cable := netip.MustParseAddr("192.168.1.5"), netip.MustParseAddr("10.9.0.77"), netip.MustParseAddr("2001:db8::7")
+	home := netip.MustParseAddr("192.168.1.5")
+	away := netip.MustParseAddr("10.9.0.77")
+	cable := netip.MustParseAddr("2001:db8::7")
 	// Setting the clock only changes the reading of the wall clock.
 	set := func(d time.Duration) time.Time { return start.Add(LookEvery).Round(0).Add(d) }
 	for name, row := range map[string]struct {

@@ -74,7 +74,8 @@ func TestDaysForgetThoseWhoHadLeast(t *testing.T) {
 
 func TestCircuitMayExceedTheDefaultWithoutADailyLimit(t *testing.T) {
 	r := &Relay{}
-	r.config.Rate, r.config.Circuit = 1<<20, 2*circuitBytes
+	r.config.Rate = 1 << 20
+	r.config.Circuit = 2 * circuitBytes
 	if got := r.computeCircuitLimits(asker{}).bytes; got != 2*circuitBytes {
 		t.Errorf("a circuit may carry %d bytes, want %d", got, r.config.Circuit)
 	}

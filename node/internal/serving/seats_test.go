@@ -59,7 +59,8 @@ func TestSeatsGoToThePeerWithTheFewest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var ended []peer.ID
 		ps := testSeats(3, 3)
-		first, second := sit(t, ps, "many", false, &ended), sit(t, ps, "many", false, &ended)
+		first := sit(t, ps, "many", false, &ended)
+		second := sit(t, ps, "many", false, &ended)
 		sit(t, ps, "many", false, &ended)
 		got := make(chan peer.ID)
 		for _, who := range []peer.ID{"many", "many", "one"} {

@@ -69,7 +69,8 @@ func TestBulkConnectionsUseThePathOfTheFirstOne(t *testing.T) {
 		callers <- c.carrier.(quicCaller).remoteAddr().String()
 		return sayHello(ctx, c)
 	}
-	strict, other := runBulk(t, p.strict, p.set, tellCaller), runBulk(t, p.other, p.otherSet, tellCaller)
+	strict := runBulk(t, p.strict, p.set, tellCaller)
+	other := runBulk(t, p.other, p.otherSet, tellCaller)
 	connect(t, p.strict, p.other)
 	for _, way := range []struct {
 		from     *Bulk
@@ -90,7 +91,8 @@ func TestBulkConnectionOverQUICNeedsTheRightPeerAndOneOfLibp2p(t *testing.T) {
 	server, serverSet := newQUICHost(t)
 	client, clientSet := newQUICHost(t)
 	runBulk(t, server, serverSet, sayHello)
-	from, route := runBulk(t, client, clientSet, sayHello), quicRoute{to: server.Addrs()[0]}
+	from := runBulk(t, client, clientSet, sayHello)
+	route := quicRoute{to: server.Addrs()[0]}
 	if got, _ := readAll(t, from, server.ID(), route); got != "" {
 		t.Errorf("a peer that is not connected gets %q", got)
 	}
@@ -138,7 +140,8 @@ func TestWindowsOfOnePeerCountAgainstItsMemory(t *testing.T) {
 }
 
 func TestPreferredDialWinsUnlessItIsLateOrFails(t *testing.T) {
-	preferred, second := &BulkConn{}, &BulkConn{}
+	preferred := &BulkConn{}
+	second := &BulkConn{}
 	opens := func(c *BulkConn) bulkDial { return func(context.Context) (*BulkConn, error) { return c, nil } }
 	fails := func(context.Context) (*BulkConn, error) { return nil, io.EOF }
 	hangs := func(ctx context.Context) (*BulkConn, error) {

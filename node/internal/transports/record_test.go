@@ -59,7 +59,8 @@ func tlsPair(t *testing.T) (a, b *BulkConn) {
 		t.Fatal(err)
 	}
 	a = greet(c, tls.Client)
-	if b = <-done; a == nil || b == nil {
+	b = <-done
+	if a == nil || b == nil {
 		t.FailNow()
 	}
 	t.Cleanup(func() { a.Reset(); b.Reset() })

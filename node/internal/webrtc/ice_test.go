@@ -94,7 +94,8 @@ func TestPageMustProveAnotherAddress(t *testing.T) {
 		n.listen("198.51.100.1:5000").WriteTo(ask.Raw, n.listener.Addr())
 		time.Sleep(10 * time.Millisecond) // on the simulated clock
 		var err error
-		if n.page, err = n.dial(t, "198.51.100.1:5000", n.listener); err != nil {
+		n.page, err = n.dial(t, "198.51.100.1:5000", n.listener)
+		if err != nil {
 			t.Fatal(err)
 		}
 		defer n.close()

@@ -33,7 +33,8 @@ func connect(t *testing.T, n *connected) {
 		}
 	}()
 	var err error
-	if n.page, err = n.dial(t, "198.51.100.1:5000", n.listener); err != nil {
+	n.page, err = n.dial(t, "198.51.100.1:5000", n.listener)
+	if err != nil {
 		t.Fatal(err)
 	}
 	n.server = <-accepted

@@ -59,7 +59,8 @@ func TestEarlyBytesAreLimited(t *testing.T) {
 
 // TestForgedPacketsLeaveTheConnection sends unencrypted records from the address of a connected page.
 func TestForgedPacketsLeaveTheConnection(t *testing.T) {
-	alert, data := record(21, 0, 2, 0), record(23, 1, make([]byte, 40)...)
+	alert := record(21, 0, 2, 0)
+	data := record(23, 1, make([]byte, 40)...)
 	for what, p := range map[string][]byte{"an alert": alert, "an alert after data": append(data, alert...), "data": record(23, 0, 1)} {
 		synctest.Test(t, func(t *testing.T) {
 			n := &connected{}
@@ -246,7 +247,8 @@ func TestDTLSIsClosedAfterAnError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := &connected{}
 		connect(t, n)
-		secure, full := n.server.(*conn).secure, &fullScope{wait: make(chan struct{})}
+		secure := n.server.(*conn).secure
+		full := &fullScope{wait: make(chan struct{})}
 		n.server.(*conn).scope = full
 		first, err := n.page.association.OpenStream(firstStream, sctp.PayloadTypeWebRTCBinary)
 		if err != nil {
@@ -334,7 +336,8 @@ func TestPageChangesItsAddressEarly(t *testing.T) {
 			}
 		}
 		var err error
-		if n.page, err = n.dial(t, pageAddr, n.listener); err != nil {
+		n.page, err = n.dial(t, pageAddr, n.listener)
+		if err != nil {
 			t.Fatal(err)
 		}
 		defer n.close()
@@ -386,10 +389,12 @@ func TestNewPageAtAnOldAddress(t *testing.T) {
 	s := newSession(l, at, "old")
 	l.sessions[at] = s
 	s.heard.Store(0)
-	if l.recordPageAddr(at, "new"); s.heard.Load() != 0 {
+	l.recordPageAddr(at, "new")
+	if s.heard.Load() != 0 {
 		t.Error("the new page keeps the old session alive")
 	}
-	if l.recordPageAddr(at, "old"); s.heard.Load() == 0 {
+	l.recordPageAddr(at, "old")
+	if s.heard.Load() == 0 {
 		t.Error("the checks of a page don't keep its session alive")
 	}
 }

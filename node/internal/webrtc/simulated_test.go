@@ -164,7 +164,8 @@ func (n *internet) server(t *testing.T) *listener {
 // dial connects to the listener like a web page, but without ICE.
 func (n *internet) dial(t *testing.T, from string, to *listener) (*conn, error) {
 	t.Helper()
-	own, s := newTransport(t), n.listen(from)
+	own := newTransport(t)
+	s := n.listen(from)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	secure, err := dtls.ClientWithOptions(s, to.Addr(), dtls.WithCertificates(own.certificate), dtls.WithInsecureSkipVerify(true), dtls.WithLoggerFactory(silent))

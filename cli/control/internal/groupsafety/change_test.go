@@ -33,8 +33,10 @@ func TestRefusalsAndWarnings(t *testing.T) {
 		return text(Change{Op: op, Peer: "bob", Role: "admin", By: by, Members: members, Plan: p}.CheckPlan())
 	}
 	unsafe := coord.Plan{Unsafe: "no quorum"}
-	voter, learner := coord.Member{MayVote: true, Vote: coord.Voter}, coord.Member{MayVote: true, Vote: coord.Learner}
-	backup, bob := coord.Backup{Name: "office"}, []coord.Peer{"bob"}
+	voter := coord.Member{MayVote: true, Vote: coord.Voter}
+	learner := coord.Member{MayVote: true, Vote: coord.Learner}
+	backup := coord.Backup{Name: "office"}
+	bob := []coord.Peer{"bob"}
 	for _, x := range []struct {
 		name, got string
 		want      string // a part of the text; empty: there is none

@@ -15,7 +15,8 @@ import (
 // A clock that was set back, or has no battery, is detected without other peers.
 func TestDoctorNamesAClockThatIsBehind(t *testing.T) {
 	home := t.TempDir()
-	file, now := filepath.Join(home, "identity.key"), time.Now()
+	file := filepath.Join(home, "identity.key")
+	now := time.Now()
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -81,7 +81,8 @@ func TestExamineLAN(t *testing.T) {
 }
 
 func TestExamineNearby(t *testing.T) {
-	private, loopback := []ma.Multiaddr{ma.StringCast("/ip4/192.168.1.5/tcp/1")}, []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/tcp/1")}
+	private := []ma.Multiaddr{ma.StringCast("/ip4/192.168.1.5/tcp/1")}
+	loopback := []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/tcp/1")}
 	blocked := []api.Finding{finding.MulticastNotReceived.Report(nil)}
 	for name, c := range map[string]struct {
 		got  api.Finding

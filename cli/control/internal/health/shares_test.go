@@ -29,7 +29,8 @@ func TestOnlySharesThatShouldBeServedHaveProblems(t *testing.T) {
 	var count int64
 	for _, f := range shares.Findings() {
 		findingtest.CheckKey(t, f)
-		messages, count = append(messages, f.Message), count+finding.CountShareProblems(f)
+		messages = append(messages, f.Message)
+		count += finding.CountShareProblems(f)
 	}
 	want := []string{
 		"too many folders",

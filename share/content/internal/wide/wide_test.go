@@ -105,7 +105,8 @@ func FuzzChunks(f *testing.F) {
 	f.Add(randomBytes(3, MaxLanes*chunkSize), uint64(math.MaxUint32-3))
 	f.Add(randomBytes(4, 7*chunkSize+63), uint64(1<<42))
 	f.Fuzz(func(t *testing.T, data []byte, counter uint64) {
-		if data = data[:min(len(data), maxChunks*chunkSize)]; len(data) > 0 {
+		data = data[:min(len(data), maxChunks*chunkSize)]
+		if len(data) > 0 {
 			for _, k := range Supported() {
 				checkChunks(t, k, data, counter)
 			}

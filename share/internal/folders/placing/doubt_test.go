@@ -15,7 +15,8 @@ func newTarget(local string, size int64, mtime time.Time) *Target {
 
 func TestOtherBytesWithTheSameTimeAreDoubtful(t *testing.T) {
 	now := time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC)
-	coarse, zip := now.Add(-day), time.Date(1980, 1, 1, 0, 0, 0, 0, time.FixedZone("CET", 3600))
+	coarse := now.Add(-day)
+	zip := time.Date(1980, 1, 1, 0, 0, 0, 0, time.FixedZone("CET", 3600))
 	exact := coarse.Add(123456789)
 	for _, row := range []struct {
 		name         string

@@ -44,7 +44,8 @@ func TestCopiesAreSavedTogether(t *testing.T) {
 }
 
 func TestGroupsShrinkTowardsTheEnd(t *testing.T) {
-	b, targets := openTestBatch(t), make([]*Target, 10_000)
+	b := openTestBatch(t)
+	targets := make([]*Target, 10_000)
 	for i := range targets {
 		targets[i] = &Target{Local: fmt.Sprint(i)}
 	}

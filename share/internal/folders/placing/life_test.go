@@ -27,7 +27,8 @@ type save struct {
 
 // replaySaves returns the old versions of a file a week after its last save.
 func replaySaves(t *testing.T, saves []save) *Batch {
-	b, noon := openTestBatch(t), time.Date(2020, 6, 1, 12, 0, 0, 0, time.Local)
+	b := openTestBatch(t)
+	noon := time.Date(2020, 6, 1, 12, 0, 0, 0, time.Local)
 	for i, s := range saves {
 		b.Now = noon.Add(s.arrives)
 		if i > 0 {

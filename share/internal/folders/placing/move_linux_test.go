@@ -15,7 +15,8 @@ import (
 )
 
 func TestFilesDoNotFollowADirectoryThatLeavesTheFolder(t *testing.T) {
-	b, outside := openTestBatch(t), filepath.Join(t.TempDir(), "trash")
+	b := openTestBatch(t)
+	outside := filepath.Join(t.TempDir(), "trash")
 	b.ModeOfDir = func(string) fs.FileMode { return 0o700 }
 	must(t, b.Root.MkdirAll(stagingPath, 0o700))
 	place := func(local string) error {
@@ -32,7 +33,8 @@ func TestFilesDoNotFollowADirectoryThatLeavesTheFolder(t *testing.T) {
 }
 
 func TestFileWithTheRightTimeStillGetsItsMode(t *testing.T) {
-	b, saved := openTestBatch(t), time.Unix(1_700_000_000, 0)
+	b := openTestBatch(t)
+	saved := time.Unix(1_700_000_000, 0)
 	for want, target := range map[fs.FileMode]*Target{
 		0o644: {},
 		0o600: {Attrs: disk.Attrs{Mode: 0o600}},
@@ -40,7 +42,8 @@ func TestFileWithTheRightTimeStillGetsItsMode(t *testing.T) {
 		0o444: {ReadOnly: true},
 	} {
 		name := want.String()
-		target.Attrs.Path, target.Attrs.Mtime = "a", saved.UnixNano()
+		target.Attrs.Path = "a"
+		target.Attrs.Mtime = saved.UnixNano()
 		must(t, errors.Join(b.Root.WriteFile(name, nil, 0o600), b.Root.Chmod(name, 0o644), b.Root.Chtimes(name, saved, saved)))
 		_, err := b.applyAttrs(name, target, nil)
 		must(t, err)

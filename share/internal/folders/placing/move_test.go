@@ -19,7 +19,8 @@ func TestExpireDoesNotTrustTheClock(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer root.Close()
-	f, now := &catalog.OldVersions{}, time.Now()
+	f := &catalog.OldVersions{}
+	now := time.Now()
 	for _, name := range []string{"2026-12-20", OwnDir, stagingDir} {
 		if err := root.MkdirAll(filepath.Join(disk.OldDir, name, "sub"), 0o700); err != nil {
 			t.Fatal(err)

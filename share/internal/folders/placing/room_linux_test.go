@@ -12,7 +12,8 @@ import (
 
 func TestOldVersionsLeaveRoom(t *testing.T) {
 	const size = 3 << 20
-	b, dir := openTestBatch(t), t.TempDir()
+	b := openTestBatch(t)
+	dir := t.TempDir()
 	if err := unix.Mount("small", dir, "tmpfs", 0, "size=20M"); err != nil {
 		t.Skipf("needs the right to mount: %v", err)
 	}

@@ -13,7 +13,8 @@ import (
 // Old versions are deleted if a download needs their space.
 func TestMakeRoom(t *testing.T) {
 	const gib = 1 << 30
-	dir, now := t.TempDir(), time.Now()
+	dir := t.TempDir()
+	now := time.Now()
 	b := &Batch{Archive: Archive{Old: &catalog.OldVersions{Old: map[string]time.Time{"2026-12-02": now, "2026-12-01": now.Add(-time.Hour)}}}}
 	for name, age := range map[string]time.Duration{"2026-12-01": year, "2026-12-02": day} {
 		path := filepath.Join(dir, disk.OldDir, name, "mail")
@@ -29,7 +30,8 @@ func TestMakeRoom(t *testing.T) {
 		must(t, os.Chtimes(path, time.Time{}, now.Add(-age)))
 	}
 	var err error
-	if b.Root, err = os.OpenRoot(dir); err != nil {
+	b.Root, err = os.OpenRoot(dir)
+	if err != nil {
 		t.Fatal(err)
 	}
 	defer b.Root.Close()

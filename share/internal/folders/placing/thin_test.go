@@ -86,7 +86,9 @@ func TestOrderInWhichOldVersionsGiveWay(t *testing.T) {
 	keepVersion(t, b, "mail", "longest", 9, -1000, false)
 	b.Now = today.Add(-48 * time.Hour)
 	keepVersion(t, b, "mail", "aged", 9, 0, false)
-	b.Now, b.Old.Clock, b.Targets = today, today, []*Target{{Local: "mail"}}
+	b.Now = today
+	b.Old.Clock = today
+	b.Targets = []*Target{{Local: "mail"}}
 	for i, text := range []string{"first", "between", "newest"} {
 		keepVersion(t, b, "mail", text, 9, i, false)
 	}

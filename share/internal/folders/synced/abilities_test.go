@@ -25,7 +25,8 @@ func TestUnknownFieldsAreStoredAndPassedOn(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer root.Close()
-	s, j := state.New(), &state.Journal{Name: "journal"}
+	s := state.New()
+	j := &state.Journal{Name: "journal"}
 	s.Learn(m.IndexNews)
 	if err := j.StoreState(root, "folder", s); err != nil {
 		t.Fatal(err)
@@ -44,11 +45,14 @@ func TestUnknownFieldsAreStoredAndPassedOn(t *testing.T) {
 }
 
 func TestFirstReleaseIsOutdatedOnlyIfTheFolderNeedsMore(t *testing.T) {
-	f, first, present := newTestLoop(t, "").exchange, &device{greeted: true}, &device{greeted: true, Contact: state.Contact{Can: members.Abilities}}
+	f := newTestLoop(t, "").exchange
+	first := &device{greeted: true}
+	present := &device{greeted: true, Contact: state.Contact{Can: members.Abilities}}
 	if f.isOutdated(first) {
 		t.Error("the first release is outdated in a usual folder")
 	}
-	if f.members.Changes = make([]members.Change, members.FirstChangesMax+1); !f.isOutdated(first) || f.isOutdated(present) {
+	f.members.Changes = make([]members.Change, members.FirstChangesMax+1)
+	if !f.isOutdated(first) || f.isOutdated(present) {
 		t.Errorf("with many changes, outdated: the first release %t, this one %t", f.isOutdated(first), f.isOutdated(present))
 	}
 	if err := f.noteAbilities("", messages.Summary{Needs: []string{members.CanReadNeeds, "links"}}); err != messages.ErrOutdatedHere {
@@ -57,11 +61,13 @@ func TestFirstReleaseIsOutdatedOnlyIfTheFolderNeedsMore(t *testing.T) {
 }
 
 func TestManyNewRunsAreRefusedForAWhile(t *testing.T) {
-	d, now := &device{}, time.Now()
+	d := &device{}
+	now := time.Now()
 	if d.admitRuns(members.FirstRunsMax, now) || !d.admitRuns(runsBurst, now) || d.admitRuns(runsBurst, now) || !d.admitRuns(0, now) {
 		t.Error("a device may not report exactly one burst of runs")
 	}
-	if d.refusal = errTooManyRuns; !d.admitRuns(2*runsBurst, now.Add(2*runsBurst*runEvery)) {
+	d.refusal = errTooManyRuns
+	if !d.admitRuns(2*runsBurst, now.Add(2*runsBurst*runEvery)) {
 		t.Error("a device that passes on more than one burst is refused for ever")
 	}
 }

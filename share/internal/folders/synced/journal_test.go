@@ -25,7 +25,8 @@ func TestJournalHasWholeCommits(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer root.Close()
-	s, j := state.New(), &state.Journal{Name: "dir/journal"}
+	s := state.New()
+	j := &state.Journal{Name: "dir/journal"}
 	saveFiles := func(paths ...names.Path) (text []byte) {
 		for _, p := range paths {
 			id := content.Root(fmt.Append(nil, p, s.Known))
@@ -35,7 +36,8 @@ func TestJournalHasWholeCommits(t *testing.T) {
 		if err = j.StoreState(root, "folder", s); err == nil {
 			text, err = root.ReadFile(j.Name)
 		}
-		if s.Unsaved.Clear(); err != nil {
+		s.Unsaved.Clear()
+		if err != nil {
 			t.Fatal(err)
 		}
 		return text
@@ -47,7 +49,8 @@ func TestJournalHasWholeCommits(t *testing.T) {
 		other := &state.Journal{Name: "copy"}
 		return other.LoadState(root, folder), other
 	}
-	first, digest := saveFiles("a"), s.Digest
+	first := saveFiles("a")
+	digest := s.Digest
 	second := saveFiles("a", "b")
 	for cut := len(first) + 1; cut < len(second); cut += 7 {
 		if got, j := loadText(second[:cut], "folder"); got == nil || got.Digest != digest || got.Known[s.Run] != 1 || j.Current {
@@ -114,14 +117,16 @@ func TestOnlyAnEqualJournalIsResumed(t *testing.T) {
 	}
 	defer root.Close()
 	storeState := func(name string, change func(*state.Folder)) {
-		s, j := state.New(), &state.Journal{Name: name}
+		s := state.New()
+		j := &state.Journal{Name: name}
 		s.Run = 1
 		for staged := range uint64(2) {
 			s.Enter(".git/index", index.Version{ID: content.ID{1, byte(staged)}, Staged: 1 + staged})
 			s.SetLocalFile(".git/index", state.LocalFile{ID: content.ID{1, byte(staged)}})
 		}
 		s.Enter("a", index.Version{ID: content.ID{1}})
-		if change(s); j.StoreState(root, "folder", s) != nil {
+		change(s)
+		if j.StoreState(root, "folder", s) != nil {
 			t.Fatal("the journal can't be written")
 		}
 	}
@@ -138,7 +143,8 @@ func TestOnlyAnEqualJournalIsResumed(t *testing.T) {
 	} {
 		storeState("second", change)
 		first, j := &state.Journal{Name: "first"}, &state.Journal{Name: "second"}
-		if first.LoadStateBeside(root, "folder", j, root); j.Current != (difference == "") {
+		first.LoadStateBeside(root, "folder", j, root)
+		if j.Current != (difference == "") {
 			t.Errorf("a journal that differs in %q is resumed: %t", difference, j.Current)
 		}
 	}
@@ -150,7 +156,8 @@ func TestOnlyAnEqualJournalIsResumed(t *testing.T) {
 	if err := errors.Join(first.StoreState(root, "folder", s), second.StoreState(root, "folder", s)); err != nil {
 		t.Fatal(err)
 	}
-	if first.LoadStateBeside(root, "folder", second, root); !second.Current {
+	first.LoadStateBeside(root, "folder", second, root)
+	if !second.Current {
 		t.Error("a journal with the same state in fewer lines is not resumed")
 	}
 }

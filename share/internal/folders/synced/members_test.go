@@ -62,9 +62,11 @@ func mergeViews(t *testing.T, all ...*signer) string {
 	t.Helper()
 	var results []string
 	for range 2 {
-		m, err := members.Set{FolderID: all[0].FolderID}, error(nil)
+		m := members.Set{FolderID: all[0].FolderID}
+		err := error(nil)
 		for _, s := range all {
-			if m, err = m.AddChanges(s.ListEnvelopes()...); err != nil {
+			m, err = m.AddChanges(s.ListEnvelopes()...)
+			if err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -96,10 +98,12 @@ func TestRemovalEndsWhatItsSignerHasNotSeen(t *testing.T) {
 	if got := mergeViews(t, ann, thief); got != "ann nas" {
 		t.Errorf("members = %q, want the device that the phone had added before, and no later one", got)
 	}
-	if ann.addDevice("phone"); mergeViews(t, ann, thief) != "ann nas phone" {
+	ann.addDevice("phone")
+	if mergeViews(t, ann, thief) != "ann nas phone" {
 		t.Errorf("members = %q, want the phone again after a new invitation", mergeViews(t, ann, thief))
 	}
-	if nas.removeDevice(ann); mergeViews(t, ann, nas) != "nas" {
+	nas.removeDevice(ann)
+	if mergeViews(t, ann, nas) != "nas" {
 		t.Errorf("members = %q, want neither ann nor the phone that she has added meanwhile", mergeViews(t, ann, nas))
 	}
 
@@ -138,11 +142,13 @@ func TestDeviceThatHasInvitedHundredsCanBeRemoved(t *testing.T) {
 	desk.addDevice("nas")
 
 	ann.Set, _ = desk.AddChanges(guests...)
-	if ann.removeDevice(desk); ann.IncludesDevice(desk.id) {
+	ann.removeDevice(desk)
+	if ann.IncludesDevice(desk.id) {
 		t.Error("a device whose guests are still members was not removed")
 	}
 	ann.Set, _ = desk.AddChanges(slices.Concat(guests, left)...)
-	if ann.removeDevice(desk); len(ann.ByPeer) != 2 || ann.IncludesDevice(desk.id) {
+	ann.removeDevice(desk)
+	if len(ann.ByPeer) != 2 || ann.IncludesDevice(desk.id) {
 		t.Errorf("there are %d members, want ann and nas", len(ann.ByPeer))
 	}
 }
@@ -155,7 +161,8 @@ func TestRemovalIsAcceptedBeyondTheLimits(t *testing.T) {
 	if m, err := ann.AddChanges(desk.signMany(1, func(int) members.Change { return members.Change{Add: newSigner(t, "guest").id} })...); err == nil || len(m.ByPeer) != 2 {
 		t.Errorf("an addition beyond the limit gives %d members (%v), want it left out", len(m.ByPeer), err)
 	}
-	if ann.removeDevice(desk); ann.IncludesDevice(desk.id) {
+	ann.removeDevice(desk)
+	if ann.IncludesDevice(desk.id) {
 		t.Error("the device was not removed")
 	}
 }
@@ -173,7 +180,8 @@ func TestHiddenAdditionEndsWithTheRemoval(t *testing.T) {
 		second.addDevice("hidden")
 		phone.makeChange(second.NewRemoval(second.id)[0])
 		ann.Set = phone.Set
-		if ann.removeDevice(phone); mergeViews(t, ann, second) != want {
+		ann.removeDevice(phone)
+		if mergeViews(t, ann, second) != want {
 			t.Errorf("members = %q, want %q", mergeViews(t, ann, second), want)
 		}
 	}
@@ -181,13 +189,16 @@ func TestHiddenAdditionEndsWithTheRemoval(t *testing.T) {
 
 func TestAdditionWithUnknownNeedsMakesNoMember(t *testing.T) {
 	ann := newFounder(t, "ann")
-	desk, reader := ann.addDevice("desk"), newSigner(t, "reader")
+	desk := ann.addDevice("desk")
+	reader := newSigner(t, "reader")
 	desk.makeChange(members.Change{Add: reader.id, Name: "reader", Needs: []string{"read_only"}})
 	ann.Set = desk.Set
-	if ann.removeDevice(desk); mergeViews(t, ann) != "ann" || len(ann.Unclear) != 1 {
+	ann.removeDevice(desk)
+	if mergeViews(t, ann) != "ann" || len(ann.Unclear) != 1 {
 		t.Errorf("members = %q, with %d for later releases; want ann, and the reader for those", mergeViews(t, ann), len(ann.Unclear))
 	}
-	if ann.removeDevice(reader); len(ann.Unclear) != 0 {
+	ann.removeDevice(reader)
+	if len(ann.Unclear) != 0 {
 		t.Error("the reader can't be removed")
 	}
 }

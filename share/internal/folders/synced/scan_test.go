@@ -22,7 +22,8 @@ func TestOneStalledScanDelaysNoOther(t *testing.T) {
 		{time.Hour, watch.Interval}, {time.Second, watch.Interval}, {time.Hour, watch.Interval}, {time.Hour, watch.Interval}, {time.Hour, restFactor * time.Hour},
 	} {
 		f.scanTook = c.took
-		if f.planWholeScan(time.Now(), true, true); time.Until(f.scanAt).Round(watch.Interval) != c.pause {
+		f.planWholeScan(time.Now(), true, true)
+		if time.Until(f.scanAt).Round(watch.Interval) != c.pause {
 			t.Errorf("after scan %d, the next one is in %v, want %v", i+1, time.Until(f.scanAt), c.pause)
 		}
 	}
@@ -95,7 +96,8 @@ func TestOtherDirectoryIsScannedAsAWhole(t *testing.T) {
 }
 
 func TestMovedFileDoesNotGetTheModeOfAnotherFile(t *testing.T) {
-	own, other := content.ID{1}, content.ID{2}
+	own := content.ID{1}
+	other := content.ID{2}
 	info, err := fs.Stat(fstest.MapFS{"a": {Mode: 0o600}}, "a")
 	if err != nil {
 		t.Fatal(err)

@@ -14,23 +14,27 @@ func TestJoiningDeviceIsBusyWhileTheFirstIndexArrives(t *testing.T) {
 		l := newTestLoop(t, "")
 		l.exchange.devices["ann"] = &device{tried: true, answers: answers}
 		f := l.board
-		if l.reportUpdateResult(errNoAnswer); (f.status.State == report.FollowUpdating) != answers {
+		l.reportUpdateResult(errNoAnswer)
+		if (f.status.State == report.FollowUpdating) != answers {
 			t.Errorf("the other device has answered the greeting: %t, and the folder is %s", answers, f.status.State)
 		}
 	}
 }
 
 func TestOnlyStreamsForAnEarlierStateAreRestarted(t *testing.T) {
-	l, ended := newTestLoop(t, ""), ""
+	l := newTestLoop(t, "")
+	ended := ""
 	l.exchange.devices["ann"] = &device{asksFor: state.New(), hangUp: func() { ended += "ann" }}
 	l.exchange.devices["bob"] = &device{asksFor: l.store.state, hangUp: func() { ended += "bob" }}
-	if l.exchange.restartPulls(); ended != "ann" {
+	l.exchange.restartPulls()
+	if ended != "ann" {
 		t.Errorf("the streams of %q have ended, want only that of ann", ended)
 	}
 }
 
 func TestDeviceThatWasJustAddedIsJoining(t *testing.T) {
-	soon, past := time.Now().Add(time.Hour), time.Now().Add(-time.Hour)
+	soon := time.Now().Add(time.Hour)
+	past := time.Now().Add(-time.Hour)
 	for _, tt := range []struct {
 		name   string
 		device *device

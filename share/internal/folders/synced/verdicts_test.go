@@ -59,8 +59,10 @@ func TestJudgeDeletion(t *testing.T) {
 }
 
 func TestJudgeBrought(t *testing.T) {
-	own, other := content.ID{1}, content.ID{2}
-	replaced, deleted := index.Version{ID: other, Was: own}, index.Version{Was: own}
+	own := content.ID{1}
+	other := content.ID{2}
+	replaced := index.Version{ID: other, Was: own}
+	deleted := index.Version{Was: own}
 	checkVerdicts(t, judgeBrought, map[broughtEntry]broughtVerdict{
 		{"a", own, replaced, false}:                                          broughtIsOutdated,
 		{"a", own, index.Version{ID: other}, false}:                          broughtIsUnknown,

@@ -89,7 +89,9 @@ func TestStampsAreSentOnce(t *testing.T) {
 
 // Each part comes on a new stream, and every second stream breaks in the middle of its answer.
 func TestLongAnswerResumesOnANewStream(t *testing.T) {
-	sender, x, begun := index.New(1), index.New(2), new(state.BegunNews)
+	sender := index.New(1)
+	x := index.New(2)
+	begun := new(state.BegunNews)
 	const files = 3 * messages.PartVersions
 	for i := range files {
 		sender.Enter(names.Path(fmt.Sprint(i)), index.Version{ID: content.ID{1}})
@@ -123,7 +125,8 @@ func TestLongAnswerResumesOnANewStream(t *testing.T) {
 }
 
 func TestPartWithoutProgressIsRefused(t *testing.T) {
-	begun, part := new(state.BegunNews), strings.Replace(validAnswer, `"end":{}`, `"end":{"more":true}`, 1)
+	begun := new(state.BegunNews)
+	part := strings.Replace(validAnswer, `"end":{}`, `"end":{"more":true}`, 1)
 	for _, want := range []error{nil, messages.ErrMalformed} {
 		c, _ := openText(part)
 		answer, _ := c.ReadMessage(1)
@@ -147,7 +150,8 @@ func TestExampleOfTheManual(t *testing.T) {
 	x := index.New(1)
 	for err == nil {
 		var m messages.Message
-		if m, err = c.ReadMessage(10); err == nil {
+		m, err = c.ReadMessage(10)
+		if err == nil {
 			x.Learn(m.IndexNews)
 		}
 	}

@@ -60,7 +60,8 @@ func TestForeignManifestsDoNotShortenTheSearchForOnePublishers(t *testing.T) {
 	}{{"", true}, {publisher, true}, {sharetest.ID(t, sharetest.Key(t, 2)), false}} {
 		called := false
 		s := resolver.newSearch("x", report.NewMeter(nil, report.PhaseDHT), nil)
-		s.from, s.first = test.from, func() { called = true }
+		s.from = test.from
+		s.first = func() { called = true }
 		if err := s.askPeer(t.Context(), eager.AddrInfo(), true, &s.wide); err != nil {
 			t.Fatal(err)
 		}

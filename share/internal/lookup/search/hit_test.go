@@ -94,7 +94,8 @@ func TestRankOrder(t *testing.T) {
 	tells(hits, "10.4.1.1", "5 gone", "g", report.TierStrangers)
 	tells(hits, "10.5.1.1", "5 gone", "g", report.TierStrangers)
 	h := hits[content.Root([]byte("g"))]
-	h.Reachable, h.failed = false, true
+	h.Reachable = false
+	h.failed = true
 	tells(hits, "10.6.1.1", "5 gone", "g", report.TierStrangers)
 	tells(hits, "10.7.1.1", "2 two networks", "two", report.TierStrangers)
 	tells(hits, "10.8.1.1", "2 two networks", "two", report.TierStrangers)

@@ -35,10 +35,12 @@ func scanOf(t testing.TB, paths []string) Scan {
 func runScan(ctx context.Context, t testing.TB, s Scan, query string) (paths []names.Path, scanned Scanned) {
 	t.Helper()
 	var err error
-	if s.Query, err = names.ParseQuery(query); err != nil {
+	s.Query, err = names.ParseQuery(query)
+	if err != nil {
 		t.Fatal(err)
 	}
-	if scanned, err = s.Run(ctx); err != nil {
+	scanned, err = s.Run(ctx)
+	if err != nil {
 		t.Fatal(err)
 	}
 	for _, dir := range scanned.Dirs {

@@ -116,7 +116,8 @@ func TestEachInputCounts(t *testing.T) {
 		"initiator": func(in *Inputs) { in.Initiator = nil },
 		"responder": func(in *Inputs) { in.Responder = []byte("receiver") },
 		"a letter moved from one to the next": func(in *Inputs) {
-			in.Channel, in.Session = []byte("channels"), []byte("ession")
+			in.Channel = []byte("channels")
+			in.Session = []byte("ession")
 		},
 	} {
 		other := in()

@@ -49,7 +49,8 @@ func TestHolderChecksSealedOffers(t *testing.T) {
 			"no receiver":          func(m *message) { m.Receivers = 0 },
 			"another size":         func(m *message) { m.Offer.Size = 5 },
 			"a size that overflows": func(m *message) {
-				m.Offer.Count, m.Offer.Size = 2, 0
+				m.Offer.Count = 2
+				m.Offer.Size = 0
 				m.Offer.Items = []report.OfferItem{{Name: "1", Kind: names.KindFile, Size: math.MaxInt64}, {Name: "2", Kind: names.KindFile, Size: math.MaxInt64}}
 			},
 			"a directory": func(m *message) { m.Offer.Items[0].Kind = names.KindDir },
@@ -77,7 +78,8 @@ func TestHolderChecksSealedOffers(t *testing.T) {
 		if answer := nas.answerDepositRequest(eve, message{Op: opLeave}); answer.Error == "" {
 			t.Errorf("a stranger is told %+v", answer)
 		}
-		if nas.recordWithdrawal("a1", eve); !nas.NeedsFiles("a1") {
+		nas.recordWithdrawal("a1", eve)
+		if !nas.NeedsFiles("a1") {
 			t.Error("a stranger ends the offer")
 		}
 		if nas.Matches(nil) {
@@ -100,7 +102,8 @@ func TestHolderChecksSealedOffers(t *testing.T) {
 		if answer := leave(same); answer.State != report.OfferDelivered {
 			t.Errorf("the sender is told %+v", answer)
 		}
-		if nas, _ = Open(nas.cfg); len(nas.store.Sent) != 1 || nas.store.Sent[0].Stored.Verifier == "" { // restart the peer
+		nas, _ = Open(nas.cfg)
+		if len(nas.store.Sent) != 1 || nas.store.Sent[0].Stored.Verifier == "" { // restart the peer
 			t.Errorf("after a restart the holder has %+v", nas.store.Sent)
 		}
 		time.Sleep(time.Hour)
@@ -226,7 +229,7 @@ func TestHolderLearnsTheEndLater(t *testing.T) {
 			if err != nil || !online.Load() {
 				return errors.Join(err, errors.New("offline"))
 			}
-			told.Store(told.Load() || m.Op == opTell && m.ID == "a1" && m.State == report.OfferEnded)
+			told.Store(told.Load() || (m.Op == opTell && m.ID == "a1" && m.State == report.OfferEnded))
 			return wire.WriteLine(s, message{End: true})
 		})
 		nas := nodes[1].ID()
@@ -269,7 +272,8 @@ func TestSenderLearnsThatItsOfferHasExpired(t *testing.T) {
 
 // The holder can't choose the name of a sender that has none.
 func TestNameOfTheSenderIsSealed(t *testing.T) {
-	d, key := &Desk{notes: map[string]*note{}}, seal.Key{1}
+	d := &Desk{notes: map[string]*note{}}
+	key := seal.Key{1}
 	text, err := (&seal.Note{Text: "hello"}).Seal(key)
 	if err != nil {
 		t.Fatal(err)
@@ -310,7 +314,8 @@ func TestHolderCanNotUseTheCode(t *testing.T) {
 		nas := storeWith(t, nodes[0], nil)
 		defer nodetest.Run(t, nodes)()
 		s := nas.store.Sent[0]
-		s.Code, s.Stored.Verifier = code.Number, seal.KeysOfCode(code).Verifier
+		s.Stored.Verifier = seal.KeysOfCode(code).Verifier
+		s.Code = code.Number
 		if err := nas.MarkStored("a1", []string{"/left/a1/1"}); err != nil {
 			t.Fatal(err)
 		}

@@ -57,7 +57,8 @@ func sendFar(t *testing.T, net *nodetest.SimulatedIPFS, count int, delay time.Du
 		time.Sleep(delay)
 		begun := time.Now()
 		bob, stopBob, closeBob := startFar(t, net)
-		stops, closes = append(stops, stopAnn, stopBob), append(closes, closeAnn, closeBob)
+		stops = append(stops, stopAnn, stopBob)
+		closes = append(closes, closeAnn, closeBob)
 		pairs.Go(func() {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()

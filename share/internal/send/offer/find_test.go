@@ -85,7 +85,8 @@ func TestARequestSurvivesALostConnection(t *testing.T) {
 		if err := nodes[1].Connect(t.Context(), nodes[0].AddrInfo()); err != nil {
 			t.Fatal(err)
 		}
-		o.From, o.Count = nodes[0].ID(), 1
+		o.From = nodes[0].ID()
+		o.Count = 1
 		items, err := bob.RequestItems(t.Context(), o, func(int64) {})
 		if err != nil || len(items) != 1 {
 			t.Errorf("Items = %v, %v after %d requests", items, err, asked.Load())

@@ -87,7 +87,8 @@ func TestEachGuestUsesUpOneSlot(t *testing.T) {
 func TestSenderThatHasGoneDoesNotBlockARequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := nodetest.New(t, 2)
-		d, bob := openDesk(t, nodes[0]), nodes[1].ID()
+		d := openDesk(t, nodes[0])
+		bob := nodes[1].ID()
 		r, err := d.Create(report.Offer{Receive: true, Dir: "/in", Left: 1, Expires: time.Now().Add(time.Hour)}, nil, false)
 		if err == nil {
 			_, err = d.findSentOffer(r.ID).admitOrCountWrongCode(bob, true, false)

@@ -69,7 +69,7 @@ func TestReceiversWaitForTheHashing(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, want := range []string{"film", ""} {
-			if m, err := readMessage(in); err != nil || m.End != (want == "") || m.Item != nil && string(m.Item.Name) != want {
+			if m, err := readMessage(in); err != nil || m.End != (want == "") || (m.Item != nil && string(m.Item.Name) != want) {
 				t.Errorf("after the hashing: %+v, %v, want the item %q", m, err, want)
 			}
 		}
@@ -155,7 +155,9 @@ func TestSuspendedOfferWaitsForItsCommand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := nodetest.New(t, 1)
 		before := openDesk(t, nodes[0])
-		resumed, forgotten, other := makeFilm(t, before), makeFilm(t, before), makeFilm(t, before)
+		resumed := makeFilm(t, before)
+		forgotten := makeFilm(t, before)
+		other := makeFilm(t, before)
 		if err := errors.Join(before.Suspend(resumed.ID), before.Suspend(forgotten.ID)); err != nil {
 			t.Fatal(err)
 		}

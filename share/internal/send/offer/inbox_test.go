@@ -15,7 +15,8 @@ import (
 func TestWhatWasDeclinedDoesNotComeBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := nodetest.New(t, 2)
-		ann, bob := nodes[0].ID(), openDesk(t, nodes[1])
+		ann := nodes[0].ID()
+		bob := openDesk(t, nodes[1])
 		defer nodetest.Run(t, nodes)()
 		h := newHead(report.Offer{ID: "a1", Text: "hello", Expires: time.Now().Add(time.Hour)}, "")
 		if answer := bob.receiveOffer(ann, h); answer.State != report.OfferWaiting {
@@ -39,7 +40,9 @@ func TestWhatWasDeclinedDoesNotComeBack(t *testing.T) {
 func TestNobodyOffersWithTheIDOfAnother(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := nodetest.New(t, 3)
-		ann, eve, bob := nodes[0].ID(), nodes[2].ID(), openDesk(t, nodes[1])
+		ann := nodes[0].ID()
+		eve := nodes[2].ID()
+		bob := openDesk(t, nodes[1])
 		defer nodetest.Run(t, nodes)()
 		offer := func(p peer.ID) message {
 			return bob.receiveOffer(p, newHead(report.Offer{ID: "a1", Text: "hello", Expires: time.Now().Add(time.Hour)}, ""))
@@ -55,7 +58,8 @@ func TestNobodyOffersWithTheIDOfAnother(t *testing.T) {
 func TestOfferThatEndsAfterItsLastByteIsDelivered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := nodetest.New(t, 2)
-		ann, bob := nodes[0].ID(), openDesk(t, nodes[1])
+		ann := nodes[0].ID()
+		bob := openDesk(t, nodes[1])
 		defer nodetest.Run(t, nodes)()
 		bob.receiveOffer(ann, newHead(report.Offer{ID: "a1", Text: "hello", Expires: time.Now().Add(time.Hour)}, ""))
 		if _, err := bob.Accept("a1", t.TempDir(), false); err != nil {

@@ -75,7 +75,8 @@ func (r *record) pretendSender(t *testing.T, s io.ReadWriter, guess string, step
 		t.Error(err)
 		return
 	}
-	r.begin, r.in = cpace.Respond, makeCPaceInputs(names.Code{Number: asked.Number, Words: guess}, receiver, sender, asked.Nonce, nonce)
+	r.in = makeCPaceInputs(names.Code{Number: asked.Number, Words: guess}, receiver, sender, asked.Nonce, nonce)
+	r.begin = cpace.Respond
 	x, err := r.begin(r.in, bytes.NewReader(r.secret))
 	if err != nil {
 		t.Error(err)
@@ -99,7 +100,8 @@ func (r *record) pretendSender(t *testing.T, s io.ReadWriter, guess string, step
 // line has no share.
 func (r *record) pretendReceiver(t *testing.T, s io.ReadWriter, guess string, steps bool) {
 	receiver, sender := peers(t)
-	talk, nonce := newCodeStream(s), make([]byte, nonceLen)
+	talk := newCodeStream(s)
+	nonce := make([]byte, nonceLen)
 	ask := func(l line) line {
 		heard, err := talk.exchangeLines(l)
 		if err != nil {
@@ -114,7 +116,8 @@ func (r *record) pretendReceiver(t *testing.T, s io.ReadWriter, guess string, st
 		theirs = ask(first).Nonce
 		first = line{}
 	}
-	r.begin, r.in = cpace.Initiate, makeCPaceInputs(names.Code{Number: lamp.Number, Words: guess}, receiver, sender, nonce, theirs)
+	r.in = makeCPaceInputs(names.Code{Number: lamp.Number, Words: guess}, receiver, sender, nonce, theirs)
+	r.begin = cpace.Initiate
 	x, err := r.begin(r.in, bytes.NewReader(r.secret))
 	if err != nil {
 		t.Error(err)
@@ -143,7 +146,8 @@ func TestAnImpostorHasOneGuess(t *testing.T) {
 					want = []string{guess}
 				}
 				code := names.Code{Number: lamp.Number, Words: words}
-				asSender, asReceiver := &record{secret: secret}, &record{secret: secret}
+				asSender := &record{secret: secret}
+				asReceiver := &record{secret: secret}
 
 				near, far := net.Pipe()
 				go func() {
@@ -288,7 +292,7 @@ func FuzzDecodeLine(f *testing.F) {
 			t.Errorf("%q is %+v, then %+v, %v", b, l, again, err)
 		}
 		var wrong *wrongWordsError
-		if err := l.parseRefusal(); (err != nil) != (l.Error != "") || errors.As(err, &wrong) && wrong.Left < 0 {
+		if err := l.parseRefusal(); (err != nil) != (l.Error != "") || (errors.As(err, &wrong) && wrong.Left < 0) {
 			t.Errorf("%+v refuses with %v", l, err)
 		}
 	})

@@ -110,7 +110,10 @@ func TestVectorsOfCodes(t *testing.T) {
 
 	begin := func(sid []byte) *cpace.Exchange {
 		in := makeCPaceInputs(lamp, receiver, sender, sid[:nonceLen], sid[nonceLen:])
-		vectors.PRS, vectors.CI, vectors.ADa, vectors.ADb = string(in.Password), string(in.Channel), string(in.Initiator), string(in.Responder)
+		vectors.PRS = string(in.Password)
+		vectors.CI = string(in.Channel)
+		vectors.ADa = string(in.Initiator)
+		vectors.ADb = string(in.Responder)
 		x, err := cpace.Initiate(in, bytes.NewReader(ofReceiver[nonceLen:]))
 		if err != nil {
 			t.Fatal(err)
@@ -118,11 +121,13 @@ func TestVectorsOfCodes(t *testing.T) {
 		return x
 	}
 	run := func(steps bool) (e exchange) {
-		drawn, sid := ofReceiver, slices.Clone(ofReceiver[:nonceLen])
+		drawn := ofReceiver
+		sid := slices.Clone(ofReceiver[:nonceLen])
 		bySender := ofSender[nonceLen:]
 		if steps {
 			drawn = slices.Concat(ofReceiver[:nonceLen], make([]byte, 31), []byte{1}, ofReceiver[nonceLen:]) // the first secret is not used
-			sid, bySender = append(sid, ofSender[:nonceLen]...), ofSender
+			sid = append(sid, ofSender[:nonceLen]...)
+			bySender = ofSender
 		}
 		said := func(w io.Writer) io.Writer {
 			if !steps {
@@ -178,7 +183,10 @@ func TestVectorsOfCodes(t *testing.T) {
 		return e
 	}
 	long := run(true)
-	vectors.SID, vectors.ISK, vectors.Lines, vectors.Short = long.SID, long.ISK, long.Lines, run(false)
+	vectors.Short = run(false)
+	vectors.SID = long.SID
+	vectors.ISK = long.ISK
+	vectors.Lines = long.Lines
 	sharetest.Vectors(t, "code.json", vectors)
 	for _, b := range vectors.BadShares {
 		share, err := hex.DecodeString(b.Share)

@@ -14,7 +14,8 @@ import (
 // TestEarlierVersionsSeeNoRequests checks that the list "sent" in the file has offers only, and that requests are
 // read again in their place.
 func TestEarlierVersionsSeeNoRequests(t *testing.T) {
-	dir, made := t.TempDir(), time.Date(2026, 12, 21, 12, 0, 0, 0, time.UTC)
+	dir := t.TempDir()
+	made := time.Date(2026, 12, 21, 12, 0, 0, 0, time.UTC)
 	self, _ := peers(t)
 	b := &offerStore{V: bookVersion, Sent: []*sentOffer{
 		{Offer: report.Offer{ID: "a", From: self, Made: made}},

@@ -33,7 +33,8 @@ func TestAddReadsWhereTimesCanBeSetBack(t *testing.T) {
 	if _, err := c.MakeLive(&r, catalog.HashedFile{Path: path, Record: catalog.FileRecord{ID: r.ID, Identity: now}}); err != nil {
 		t.Fatal(err)
 	}
-	if r, _, err = c.ByPath(path); err != nil {
+	r, _, err = c.ByPath(path)
+	if err != nil {
 		t.Fatal(err)
 	}
 	w := watch.New(watch.Config{Catalog: c})

@@ -70,7 +70,7 @@ func TestExplainNamesAPeerThatNeverAnswers(t *testing.T) {
 		getter, _ := librarytest.Start(t, node.Config{NoDHT: true})
 		isNamed := false
 		o := share.GetOptions{Peers: []peer.AddrInfo{source.AddrInfo()}}
-		o.Tried = func(e report.Tried) { isNamed = isNamed || e.Peer == source.ID() && e.Error != "" }
+		o.Tried = func(e report.Tried) { isNamed = isNamed || (e.Peer == source.ID() && e.Error != "") }
 		if _, err := getter.Get(t, id.String(), o); err == nil || !isNamed {
 			t.Errorf("Get = %v, and the peer is named with an error: %v", err, isNamed)
 		}

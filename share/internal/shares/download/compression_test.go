@@ -63,7 +63,7 @@ func TestLargeAndSmallFilesAreCompressedUnderALimit(t *testing.T) {
 			if got.BytesFetched < size {
 				t.Errorf("BytesFetched = %d, want the %d bytes of the files", got.BytesFetched, size)
 			}
-			if sent := got.BytesReceived; test.compressed && sent > mostOf(size) || !test.compressed && sent < size {
+			if sent := got.BytesReceived; (test.compressed && sent > mostOf(size)) || (!test.compressed && sent < size) {
 				t.Errorf("%d bytes were sent for %d, want them compressed: %t", sent, size, test.compressed)
 			}
 		})
@@ -152,7 +152,8 @@ func TestSourceOfWrongCompressedDataIsReported(t *testing.T) {
 			honest.Add(t, honest.Write(t, "a.txt", data), share.AddOptions{})
 			link.Peers = append(link.Peers, honest.AddrInfo())
 			second, _ := librarytest.Start(t, node.Config{NoDHT: true})
-			if got, err = second.Get(t, link.String(), share.GetOptions{}); err != nil {
+			got, err = second.Get(t, link.String(), share.GetOptions{})
+			if err != nil {
 				t.Fatalf("with an honest source: %v", err)
 			}
 			sharetest.MustHold(t, got.Path, data)

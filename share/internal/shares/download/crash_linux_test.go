@@ -26,7 +26,8 @@ import (
 func TestPowerCutAfterAGet(t *testing.T) {
 	testset.Long(t, "cuts the power of a disk")
 	sharer, _ := librarytest.Start(t, node.Config{})
-	film, tiny := sharetest.Bytes(9<<20+5, "cut"), sharetest.Bytes(700, "cut tiny")
+	film := sharetest.Bytes(9<<20+5, "cut")
+	tiny := sharetest.Bytes(700, "cut tiny")
 	sharer.Write(t, "tree/large", sharetest.Bytes(3<<20, "cut large"))
 	for i := range 40 {
 		sharer.Write(t, fmt.Sprintf("tree/small/%d", i), sharetest.Bytes(5000+i, "cut small"))
@@ -107,7 +108,8 @@ func TestPowerCutAfterADelivery(t *testing.T) {
 	for i := range 3 {
 		ann.Write(t, fmt.Sprintf("photos/%d.jpg", i), sharetest.Bytes(300_000*i, "delivered"))
 	}
-	letter, photos := ann.Write(t, "letter.txt", []byte("dear bob")), filepath.Join(ann.Folder, "photos")
+	letter := ann.Write(t, "letter.txt", []byte("dear bob"))
+	photos := filepath.Join(ann.Folder, "photos")
 	sent, err := ann.Lib.Send(t.Context(), share.SendOptions{Paths: []string{letter, photos}})
 	if err != nil {
 		t.Fatal(err)
@@ -148,7 +150,8 @@ func TestNamesOnABrokenDisk(t *testing.T) {
 // startCut runs a peer whose disk may lose power.
 func startCut(t *testing.T, c node.Config) *share.Peer {
 	t.Helper()
-	c.Listen, c.NoMulticast = []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/tcp/0")}, true
+	c.Listen = []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/tcp/0")}
+	c.NoMulticast = true
 	p, err := share.Start(t.Context(), c, share.Config{})
 	if err != nil {
 		t.Fatal(err)

@@ -53,7 +53,7 @@ func TestGetToAFIFOEndsWithItsContext(t *testing.T) {
 			}
 			select {
 			case r := <-get:
-				if whole != (r.Err == nil) || !whole && !errors.Is(r.Err, context.Canceled) {
+				if whole != (r.Err == nil) || (!whole && !errors.Is(r.Err, context.Canceled)) {
 					t.Errorf("Get = %v, and all was read: %v", r.Err, whole)
 				}
 			case <-time.After(time.Minute):

@@ -25,7 +25,8 @@ func TestModesOfADirectoryFoundByItsIDAlone(t *testing.T) {
 	}
 	sharer, _ := librarytest.Start(t, node.Config{NoDHT: true})
 	sharer.Write(t, "tree/a", []byte("a"))
-	from, then := filepath.Join(sharer.Folder, "tree/a"), time.Date(2001, 2, 3, 4, 5, 6, 0, time.UTC)
+	from := filepath.Join(sharer.Folder, "tree/a")
+	then := time.Date(2001, 2, 3, 4, 5, 6, 0, time.UTC)
 	if err := errors.Join(os.Chmod(from, 0o600), os.Chtimes(from, then, then)); err != nil {
 		t.Fatal(err)
 	}
@@ -82,12 +83,16 @@ func TestPrivateDirectoriesStayPrivate(t *testing.T) {
 		t.Errorf("the file of 1965 is of %v, %v", info.ModTime(), err)
 	}
 	o.Path = "a"
-	if got, err = getter.Get(t, "tree", o); err != nil {
+	got, err = getter.Get(t, "tree", o)
+	if err != nil {
 		t.Fatal(err)
 	}
 	check(got.Path, map[string]fs.FileMode{".": 0o700, "b": 0o750})
-	o.Path, o.Include, o.Dir = "", []string{"y"}, t.TempDir()
-	if got, err = getter.Get(t, "tree", o); err != nil {
+	o.Path = ""
+	o.Include = []string{"y"}
+	o.Dir = t.TempDir()
+	got, err = getter.Get(t, "tree", o)
+	if err != nil {
 		t.Fatal(err)
 	}
 	check(got.Path, map[string]fs.FileMode{".": 0o700, "a": 0o700, "a/b": 0o750})

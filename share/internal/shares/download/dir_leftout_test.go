@@ -37,7 +37,8 @@ func TestGetKnowsItsCopyAgain(t *testing.T) {
 	sharer, _ := librarytest.Start(t, node.Config{NoDHT: true})
 	getter, _ := librarytest.Start(t, node.Config{NoDHT: true})
 	getter.Write(t, "downloads/mine", nil)
-	backup, downloads := filepath.Join(getter.Folder, "backup"), filepath.Join(getter.Folder, "downloads")
+	backup := filepath.Join(getter.Folder, "backup")
+	downloads := filepath.Join(getter.Folder, "downloads")
 	for _, text := range []string{"first", "second"} {
 		sharer.Write(t, "tree/a", []byte(text))
 		sharer.Add(t, filepath.Join(sharer.Folder, "tree"), share.AddOptions{})

@@ -32,9 +32,11 @@ func TestPowerCutWhileADirectoryIsUpdated(t *testing.T) {
 	part, _ := librarytest.Start(t, node.Config{}) // a peer that has all but the last file
 	large := sharetest.Bytes(3<<20, "updated large")
 	rest := peertest.StartGate(t, large, 2)
-	old, updated := map[string]string{}, map[string]string{}
+	old := map[string]string{}
+	updated := map[string]string{}
 	for i := range small {
-		name, size := fmt.Sprintf("%d/file", i), 5000+i
+		name := fmt.Sprintf("%d/file", i)
+		size := 5000 + i
 		if i%8 == 0 {
 			size = 0
 		}

@@ -198,7 +198,8 @@ func TestTwoGetsOfOneThingFetchItOnce(t *testing.T) {
 			sharetest.MustHold(t, filepath.Join(dir, "film.mp4"), data)
 
 			both("album")
-			want, tree := sharetest.ReadTree(t, root), sharetest.ReadTree(t, filepath.Join(dir, "album"))
+			want := sharetest.ReadTree(t, root)
+			tree := sharetest.ReadTree(t, filepath.Join(dir, "album"))
 			if len(tree) != len(want) {
 				t.Errorf("the directory has %d entries, want %d", len(tree), len(want))
 			}
@@ -276,7 +277,7 @@ func TestGetKeepsWhatAppearsMeanwhile(t *testing.T) {
 				t.Errorf("partial files: %v, want %d", left, test.left)
 			}
 			for _, part := range left {
-				if info, err := os.Stat(part); err != nil || runtime.GOOS != "windows" && info.Mode() != 0o600 {
+				if info, err := os.Stat(part); err != nil || (runtime.GOOS != "windows" && info.Mode() != 0o600) {
 					t.Errorf("the partial file is %v, %v, want mode 0600", info, err)
 				}
 			}

@@ -23,7 +23,8 @@ import (
 
 // beginGet runs Get in a goroutine, and signals when data has arrived.
 func beginGet(ctx context.Context, p *librarytest.Peer, w names.What, dir string) (ended <-chan librarytest.Running, moving <-chan struct{}) {
-	result, moves := make(chan librarytest.Running, 1), make(chan struct{})
+	result := make(chan librarytest.Running, 1)
+	moves := make(chan struct{})
 	once := sync.OnceFunc(func() { close(moves) })
 	go func() {
 		got, err := p.Lib.Get(ctx, w, share.GetOptions{Dir: dir, Progress: func(p report.Progress) {

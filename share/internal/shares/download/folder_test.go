@@ -53,7 +53,8 @@ func (p person) remove(name string) {
 }
 
 func (p person) get(from person, name string, o share.GetOptions) (share.Got, error) {
-	o.Peers, o.From = []peer.AddrInfo{from.AddrInfo()}, from.AddrInfo().ID
+	o.Peers = []peer.AddrInfo{from.AddrInfo()}
+	o.From = from.AddrInfo().ID
 	return p.Get(p.t, name, o)
 }
 
@@ -74,7 +75,8 @@ func (p person) mustBeOffered(other string, from person, name string, o share.Ge
 	if !ok || taken.Beside != p.path(other) {
 		p.t.Fatalf("Get = %#v (%v), want an ExistsError that offers %s", err, err, other)
 	}
-	o.Target, o.Force = taken.Beside, false
+	o.Target = taken.Beside
+	o.Force = false
 	if got := p.mustGet(from, name, o); got.Path != taken.Beside {
 		p.t.Errorf("it was saved as %s, want %s", got.Path, taken.Beside)
 	}

@@ -64,7 +64,9 @@ func (h *lossyHole) forward() {
 		}
 	})
 	var client netip.AddrPort
-	conns, chance, buf := map[string]bool{}, rand.New(rand.NewPCG(1, 1)), make([]byte, 2048)
+	conns := map[string]bool{}
+	chance := rand.New(rand.NewPCG(1, 1))
+	buf := make([]byte, 2048)
 	for {
 		n, from, err := h.socket.ReadFromUDPAddrPort(buf)
 		if err != nil {

@@ -50,14 +50,16 @@ func TestGetAsksMirrorsOfNamedPublishersOnly(t *testing.T) {
 	} {
 		getter, stop := librarytest.Start(t, node.Config{NoDHT: true})
 		var notes []string
-		tt.options.Peers, tt.options.NoServe = peers, true
+		tt.options.Peers = peers
+		tt.options.NoServe = true
 		tt.options.Dir = t.TempDir()
 		// A mirror is reported after the attempt to use it, and a download does not wait for that. So this
 		// one writes nothing until the mirror was reported.
 		held := make(chan struct{})
 		release := sync.OnceFunc(func() { close(held) })
 		tt.options.Note = func(line string) {
-			if notes = append(notes, line); strings.Contains(line, tt.note) {
+			notes = append(notes, line)
+			if strings.Contains(line, tt.note) {
 				release()
 			}
 		}
@@ -68,7 +70,7 @@ func TestGetAsksMirrorsOfNamedPublishersOnly(t *testing.T) {
 		if err != nil || got.BytesFetched != int64(len(data)) || len(got.CorruptMirrors) != 0 {
 			t.Errorf("%s %+v: Get = %+v, %v", tt.what, tt.options, got, err)
 		}
-		if all := strings.Join(notes, "\n"); !strings.Contains(all, tt.note) || strings.Contains(all, stranger) && strings.Contains(all, refused) {
+		if all := strings.Join(notes, "\n"); !strings.Contains(all, tt.note) || (strings.Contains(all, stranger) && strings.Contains(all, refused)) {
 			t.Errorf("%s from %q, any %v: notes %q, want one that says %q", tt.what, tt.options.From, tt.options.AnyMirrors, notes, tt.note)
 		}
 		stop()

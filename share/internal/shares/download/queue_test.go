@@ -59,7 +59,8 @@ func TestGetsWaitForTheirTurn(t *testing.T) {
 func TestAGetWhoseReportsWaitHoldsUpNoOther(t *testing.T) {
 	t.Parallel()
 	var all download.Queue
-	reports, read := make(chan struct{}), make(chan struct{})
+	reports := make(chan struct{})
+	read := make(chan struct{})
 	defer close(read)
 	deaf := report.NewMeter(func(p report.Progress) {
 		if p.Phase == report.PhaseFetching {

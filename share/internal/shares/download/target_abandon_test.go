@@ -23,7 +23,9 @@ func TestAbandonRemovesWhatAGetHasLeft(t *testing.T) {
 		return path
 	}
 	here, other := write("talk.mp4"), write(".other.mp4.p2p-part")
-	part, tree, worked := write(".talk.mp4.p2p-part"), write(".holiday.p2p-part/day 1/beach.jpg"), write(".busy.mp4.p2p-part")
+	part := write(".talk.mp4.p2p-part")
+	tree := write(".holiday.p2p-part/day 1/beach.jpg")
+	worked := write(".busy.mp4.p2p-part")
 	f, err := os.Open(worked)
 	if err != nil {
 		t.Fatal(err)

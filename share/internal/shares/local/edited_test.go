@@ -13,7 +13,8 @@ import (
 func TestPeersDoNotWaitForALongRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		checks := newRecheckQueue()
-		large, small := disk.Identity{Size: disk.ReadWholeMax + 1}, disk.Identity{Size: 1}
+		large := disk.Identity{Size: disk.ReadWholeMax + 1}
+		small := disk.Identity{Size: 1}
 		end, err := checks.awaitRecheckTurn(t.Context(), large, true)
 		if err != nil {
 			t.Fatal(err)

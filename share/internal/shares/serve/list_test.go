@@ -131,7 +131,7 @@ func BenchmarkList(b *testing.B) {
 			Kind: names.KindFile, Size: 4, Files: 1, Path: filepath.Join(dir, fmt.Sprint(i)), State: report.StateShared,
 		}
 		f := catalog.HashedFile{Path: s.Path, Record: catalog.FileRecord{ID: s.ID}}
-		if i%10 == 0 && i >= 50_000 || i >= 99_900 { // the shares that exist on the disk
+		if (i%10 == 0 && i >= 50_000) || i >= 99_900 { // the shares that exist on the disk
 			if err := os.WriteFile(s.Path, []byte("data"), 0o644); err != nil {
 				b.Fatal(err)
 			}
@@ -146,7 +146,8 @@ func BenchmarkList(b *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		if at[i], err = c.Begin(s.Path); err == nil {
+		at[i], err = c.Begin(s.Path)
+		if err == nil {
 			err = c.PutFiles(at[i], []catalog.HashedFile{f})
 		}
 		if err == nil {
@@ -158,7 +159,8 @@ func BenchmarkList(b *testing.B) {
 	}
 	s := New(Config{Node: offlineNode(b), Catalog: c, Files: local.New(local.Config{Catalog: c, Silence: &disk.StallTracker{}})})
 	someone := sharetest.ID(b, sharetest.Key(b, 101))
-	direct, onLAN := access.Asker{ID: someone, Via: node.ViaDirect}, access.Asker{ID: someone, Via: node.ViaLAN}
+	direct := access.Asker{ID: someone, Via: node.ViaDirect}
+	onLAN := access.Asker{ID: someone, Via: node.ViaLAN}
 	for _, bm := range []struct {
 		name   string
 		before catalog.Key

@@ -114,14 +114,16 @@ func TestTreeReportsEachChange(t *testing.T) {
 			w.startReading()
 			c.change(w)
 			w.await(c.want...)
-			if w.scan(); !w.ReportsAll() {
+			w.scan()
+			if !w.ReportsAll() {
 				t.Fatal("the tree must be scanned from now on")
 			}
 			w.write("sign")
 			w.await("sign") // earlier changes have arrived by now
 			w.write("excluded/file", c.next)
 			got := w.await(c.next)
-			if delete(got, "excluded"); len(got) != 1 || !got[c.next] {
+			delete(got, "excluded")
+			if len(got) != 1 || !got[c.next] {
 				t.Errorf("after a write to %s, these paths are reported: %v", c.next, got)
 			}
 		})

@@ -80,7 +80,8 @@ func TestWatchFindsOutThatEventsAreMissing(t *testing.T) {
 	if _, err := c.MakeLive(&catalog.Record{Share: report.Share{Path: dir, Name: "tree", Kind: names.KindDir}, Watch: &catalog.WatchRecord{}}); err != nil {
 		t.Fatal(err)
 	}
-	version, news := byte(0), make(chan struct{}, 1)
+	version := byte(0)
+	news := make(chan struct{}, 1)
 	w := New(Config{Catalog: c, Silence: &disk.StallTracker{}, Log: slog.New(slog.DiscardHandler),
 		Scan: func(_ context.Context, path string, _ []string, enter func(string)) (Result, error) {
 			enter(path)

@@ -82,13 +82,20 @@ func ownShare(scope report.Scope) catalog.Record {
 // addFile shares a file with the content fileID.
 func (f fixture) addFile(path string, scope report.Scope) {
 	r := ownShare(scope)
-	r.Name, r.Kind, r.ID, r.Size, r.Path = "file", names.KindFile, fileID, 4, filepath.FromSlash(path)
+	r.Name = "file"
+	r.Kind = names.KindFile
+	r.ID = fileID
+	r.Size = 4
+	r.Path = filepath.FromSlash(path)
 	f.must(f.Catalog.Finish(&r, hashedFile(path, fileID)))
 }
 
 // addDir stores r as the directory /dir. Its only file, sub/file, has the content fileID.
 func (f fixture) addDir(r catalog.Record) catalog.Record {
-	r.Name, r.Kind, r.ID, r.Path = "dir", names.KindDir, dirID, filepath.FromSlash("/dir")
+	r.Name = "dir"
+	r.Kind = names.KindDir
+	r.ID = dirID
+	r.Path = filepath.FromSlash("/dir")
 	f.must(f.Catalog.Finish(&r, hashedFile("/listing", dirID), hashedFile("/dir/sub/file", fileID)))
 	return r
 }
@@ -125,7 +132,8 @@ func TestOffersAndSyncedFoldersAreForTheirPeers(t *testing.T) {
 		if may(ownShare(forBob)) || may(ownedBy(report.OwnerOffer, "second")) || may(ownedBy(report.OwnerLink, "first")) {
 			t.Errorf("the %s gets another record of the offered path", string(p))
 		}
-		offered, synced := may(ownedBy(report.OwnerOffer, "first")), may(catalog.Record{Stage: catalog.StageSynced})
+		offered := may(ownedBy(report.OwnerOffer, "first"))
+		synced := may(catalog.Record{Stage: catalog.StageSynced})
 		if offered != (p == "receiver") || synced != (p == "laptop") {
 			t.Errorf("the %s gets the offer: %v, the synced folder: %v", string(p), offered, synced)
 		}
@@ -181,7 +189,8 @@ func TestReadersOfARunningDownload(t *testing.T) {
 		download.Begin(4, nil, struct{ fetch.GroupFile }{}, nil)
 		download.ServeTo(c.scope)
 		f.Transfers.Offer(download)
-		has, gets := f.HasTransfer(fileID[:8], farPeer.Allows), f.FindTransfer(fileID, farPeer, farPeer.Allows) != nil
+		has := f.HasTransfer(fileID[:8], farPeer.Allows)
+		gets := f.FindTransfer(fileID, farPeer, farPeer.Allows) != nil
 		if has != c.has || gets != c.gets {
 			t.Errorf("%s: a stranger finds it: %v, and gets it: %v", name, has, gets)
 		}

@@ -215,7 +215,8 @@ func TestOnlyTheAreaGetsAShareOrItsCopy(t *testing.T) {
 
 func TestOnlyAnAnswerExtendsAnArea(t *testing.T) {
 	t.Parallel()
-	r, there := addedIn(on(home)), on(cafe)
+	r := addedIn(on(home))
+	there := on(cafe)
 	if on(home).CanExtend(r, report.ExtendHere) || !there.AwaitsAnswer(r, report.ExtendHere) {
 		t.Error("the question must be asked in the café, and only there")
 	}

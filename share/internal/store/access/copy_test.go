@@ -16,7 +16,8 @@ import (
 func TestCopyIsAsRestrictedAsItsOriginal(t *testing.T) {
 	t.Parallel()
 	n := offlineNode(t, node.Config{})
-	private, unlisted := report.Scope{To: n.ID()}, report.Scope{Unlisted: true}
+	private := report.Scope{To: n.ID()}
+	unlisted := report.Scope{Unlisted: true}
 	here := report.Bounds{Area: Situation{}.AreaHere()}
 	ending := report.Share{Name: "file", ID: fileID, Kind: names.KindFile}.InheritScope(forNow)
 	signed, err := manifest.Sign(manifest.New(ending, n.ID(), 0, time.Now()), n.Key())

@@ -30,7 +30,11 @@ func newSwarmFixture(t *testing.T, n *node.Node) fixture {
 // addNamed stores r as a file with this name and content.
 func (f fixture) addNamed(r catalog.Record, name names.Name, id content.ID) {
 	path := "/" + string(name)
-	r.Name, r.Kind, r.ID, r.Size, r.Path = name, names.KindFile, id, 4, filepath.FromSlash(path)
+	r.Name = name
+	r.Kind = names.KindFile
+	r.ID = id
+	r.Size = 4
+	r.Path = filepath.FromSlash(path)
 	f.must(f.Catalog.Finish(&r, hashedFile(path, id)))
 }
 
@@ -66,7 +70,9 @@ func TestWhoMayMeetInASwarm(t *testing.T) {
 	}
 	fixed := func(r wire.ShareRef) func(peer.ID) wire.ShareRef { return func(peer.ID) wire.ShareRef { return r } }
 	asPin := func(p peer.ID) wire.ShareRef { return wire.NewPinRef(p, dirID) }
-	byName, byID, public := ref(dirID, "dir"), ref(dirID, ""), shared(forAll)
+	byName := ref(dirID, "dir")
+	byID := ref(dirID, "")
+	public := shared(forAll)
 	complete := replica(catalog.ReplicaRecord{Stage: catalog.ReplicaComplete})
 	inArea := shared(report.Scope{Bounds: report.Bounds{Area: report.Area{Networks: homeLabel}}})
 	for name, c := range map[string]struct {

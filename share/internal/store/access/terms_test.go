@@ -31,7 +31,8 @@ func TestShareFollowsTheTerms(t *testing.T) {
 		{"seeded, but expired", func() { terms.PassOn("file", "c"); r.Term.Until = time.Unix(1, 0) }, false, false},
 	} {
 		step.do()
-		near, far := Asker{Via: node.ViaLAN, terms: terms}, Asker{Via: node.ViaDirect, terms: terms}
+		near := Asker{Via: node.ViaLAN, terms: terms}
+		far := Asker{Via: node.ViaDirect, terms: terms}
 		if near.Allows(r) != step.near || far.Allows(r) != step.far || far.AllowsListed(r.Share) != step.far {
 			t.Errorf("%s: want it served nearby: %v, far away: %v", step.name, step.near, step.far)
 		}

@@ -28,7 +28,8 @@ func TestReadersOfAnUnfinishedFolder(t *testing.T) {
 	// The peer of a plain get hides its shares, but seeds its download.
 	terms := NewTerms(Situation{IsPaused: true}, nil, func() bool { return false }, func() []node.LocalNetwork { return on(home).Networks })
 	neighbor := Asker{ID: nearPeer.ID, Via: node.ViaLAN, terms: terms}
-	private, unlisted := &report.Scope{To: n.ID()}, &report.Scope{Unlisted: true}
+	private := &report.Scope{To: n.ID()}
+	unlisted := &report.Scope{Unlisted: true}
 	equalFile := func(f fixture) { f.addFile("/file", forBob) }
 	for name, c := range map[string]struct {
 		purpose      fetch.Purpose
@@ -80,7 +81,8 @@ func TestReadersOfAnUnfinishedFolder(t *testing.T) {
 }
 
 func BenchmarkReadFromUnfinishedFolder(b *testing.B) {
-	dir, data := b.TempDir(), make([]byte, 4096)
+	dir := b.TempDir()
+	data := make([]byte, 4096)
 	c, err := catalog.Open(filepath.Join(dir, "catalog.db"))
 	if err != nil {
 		b.Fatal(err)
@@ -89,7 +91,8 @@ func BenchmarkReadFromUnfinishedFolder(b *testing.B) {
 	if err := os.WriteFile(filepath.Join(dir, "file"), data, 0o600); err != nil {
 		b.Fatal(err)
 	}
-	ru, id := New(Config{Catalog: c, Transfers: new(fetch.Transfers)}), content.Root(data)
+	ru := New(Config{Catalog: c, Transfers: new(fetch.Transfers)})
+	id := content.Root(data)
 	ru.Transfers.BeginSeeding(fetch.ForCopy, &forAll, dir).Add(fetch.SavedFile{ID: id, Size: 4096, Dir: dir, Name: "file", Entry: "a/b/file"})
 	buf := new([content.GroupSize]byte)
 	for b.Loop() {

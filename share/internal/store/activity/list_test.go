@@ -50,12 +50,13 @@ func TestFileIsPrivateAndStaysShort(t *testing.T) {
 	rows, _ := l.Rows()
 	files := 0
 	for _, a := range rows { // two, if an hour has begun meanwhile
-		if files += a.Count; a.Size != int64(2*a.Count) || len(a.Items) != min(a.Count, report.OfferItemsShown) {
+		files += a.Count
+		if a.Size != int64(2*a.Count) || len(a.Items) != min(a.Count, report.OfferItemsShown) {
 			t.Errorf("%d files have %d bytes and %d items", a.Count, a.Size, len(a.Items))
 		}
 	}
 	info, err := os.Stat(l.path)
-	if err != nil || files != 300 || len(rows) > 2 || info.Size() > 3*growthMin || runtime.GOOS != "windows" && info.Mode() != 0o600 {
+	if err != nil || files != 300 || len(rows) > 2 || info.Size() > 3*growthMin || (runtime.GOOS != "windows" && info.Mode() != 0o600) {
 		t.Errorf("%d files in %d rows; the file is %+v, %v", files, len(rows), info, err)
 	}
 }
@@ -110,7 +111,8 @@ func TestDamageKeepsTheIntactRows(t *testing.T) {
 
 func TestHiddenPeriodsSurviveRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dir, covered := t.TempDir(), map[time.Time]bool{}
+		dir := t.TempDir()
+		covered := map[time.Time]bool{}
 		passTime := func(want bool) {
 			covered[time.Now().Add(time.Minute)] = want
 			time.Sleep(time.Hour)
@@ -165,7 +167,8 @@ func TestStepThatContinuesAfterClearingHasARowWithoutDetails(t *testing.T) {
 
 func TestOnlyTheNextProcessSeesAnUnfinishedTransfer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dir, o := t.TempDir(), report.Offer{Count: 1}
+		dir := t.TempDir()
+		o := report.Offer{Count: 1}
 		l := openList(dir, true)
 		end := l.PutIfKilled(DescribeReceived(o, nil, context.Canceled))
 		expectRows(t, openList(dir, true), 0)
@@ -181,8 +184,10 @@ func TestOnlyTheNextProcessSeesAnUnfinishedTransfer(t *testing.T) {
 }
 
 func TestRemovedRowOfAFolderReturnsOnlyWithANewChange(t *testing.T) {
-	dir, log := t.TempDir(), slog.New(slog.DiscardHandler)
-	l, at := Open(dir, true, log), time.Now()
+	dir := t.TempDir()
+	log := slog.New(slog.DiscardHandler)
+	l := Open(dir, true, log)
+	at := time.Now()
 	history := report.SyncHistory{Steps: []report.SyncStep{{Began: at, Ended: at, Added: 5}}}
 	if _, err := l.Remove(l.SummarizeSteps(history)[0].ID); err != nil {
 		t.Fatal(err)

@@ -18,7 +18,8 @@ import (
 func TestChangesThatComeTogetherAreOneTransaction(t *testing.T) {
 	c := newCatalog(t)
 	const callers = 50
-	started, goOn := make(chan struct{}), make(chan struct{})
+	started := make(chan struct{})
+	goOn := make(chan struct{})
 	var g sync.WaitGroup
 	g.Go(func() {
 		c.updateBatched(func(*bbolt.Tx) error {
@@ -49,7 +50,7 @@ func TestChangesThatComeTogetherAreOneTransaction(t *testing.T) {
 	close(goOn)
 	g.Wait()
 	for i, err := range errs {
-		if want := i == 7; errors.Is(err, failed) != want || err != nil && !want {
+		if want := i == 7; errors.Is(err, failed) != want || (err != nil && !want) {
 			t.Errorf("change %d: %v", i, err)
 		}
 	}

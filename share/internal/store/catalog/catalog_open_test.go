@@ -244,7 +244,8 @@ func TestOpenOfACatalogWithADamagedPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	page := os.Getpagesize()
-	opened, refused := 0, 0
+	opened := 0
+	refused := 0
 	at := filepath.Join(t.TempDir(), "catalog.db")
 	for from := 0; from < inUse; from += page {
 		for _, noise := range [][]byte{make([]byte, page), sharetest.Bytes(page, fmt.Sprint(from))} {

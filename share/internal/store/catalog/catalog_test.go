@@ -102,7 +102,8 @@ func TestCatalogKeepsShares(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "catalog.db")
 	c := reopen(t, path)
 	key := sharetest.Key(t, 7)
-	e, at := envelopeOf(t, key), time.Date(2026, 1, 2, 3, 4, 5, 678e6, time.UTC)
+	e := envelopeOf(t, key)
+	at := time.Date(2026, 1, 2, 3, 4, 5, 678e6, time.UTC)
 	k, err := c.Begin("/a")
 	if err != nil {
 		t.Fatal(err)
@@ -396,7 +397,8 @@ func TestCatalogOfAHundredThousandFiles(t *testing.T) {
 		runtime.ReadMemStats(&m)
 		return m.HeapAlloc
 	}
-	before, peak := heap(), uint64(0)
+	before := heap()
+	peak := uint64(0)
 	start := time.Now()
 	key, err := c.Begin("/dir")
 	if err != nil {
@@ -500,7 +502,8 @@ func TestSharesOfEarlierVersionsAreReadAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 {
-		if c, err = Open(path); err != nil {
+		c, err = Open(path)
+		if err != nil {
 			t.Fatal(err)
 		}
 		got, ok, err := c.File(r.Key, f.Path)

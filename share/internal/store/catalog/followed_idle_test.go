@@ -17,7 +17,8 @@ func TestWhenClockIsDue(t *testing.T) {
 		{"catching up after a crash", 8 * time.Hour, 4 * time.Hour, true},
 		{"standing still without its disk", 48 * time.Hour, 48 * time.Hour, false},
 	} {
-		stored, old := OldVersions{Clock: now.Add(-c.storedLag)}, OldVersions{Clock: now.Add(-c.lag)}
+		stored := OldVersions{Clock: now.Add(-c.storedLag)}
+		old := OldVersions{Clock: now.Add(-c.lag)}
 		if got := old.IsClockDue(stored, now); got != c.want {
 			t.Errorf("%s: IsClockDue = %v, want %v", c.name, got, c.want)
 		}

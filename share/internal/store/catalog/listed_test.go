@@ -93,7 +93,8 @@ func TestOpenUnlistsTheDownloadsOfEarlierVersions(t *testing.T) {
 	e := envelopeOf(t, sharetest.Key(t, 7))
 	own := Record{Share: report.Share{Name: "own", ID: sharetest.NumberID(1), Path: "/own"}, Envelope: &e, Own: true, Expires: time.Now().Add(time.Hour)}
 	download := own
-	download.Name, download.Path = "download", "/download"
+	download.Name = "download"
+	download.Path = "/download"
 	if err := errors.Join(c.Finish(&own), c.Finish(&download)); err != nil {
 		t.Fatal(err)
 	}

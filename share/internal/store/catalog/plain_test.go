@@ -55,7 +55,8 @@ func TestPlainRecordsAreDecodedAsJSON(t *testing.T) {
 			report.Area{Declined: "x"}, report.Area{Networks: "x", Declined: "y"},
 			report.Scope{LANOnly: true}, report.Scope{To: e.Sender}, []report.Problem{{Path: "x"}}, sharetest.NumberID(2), &WatchRecord{Scanned: 1}, &HowAdded{Hidden: true}} {
 			r := plain
-			field, v := reflect.ValueOf(&r).Elem().FieldByIndex(f.Index), reflect.ValueOf(other)
+			field := reflect.ValueOf(&r).Elem().FieldByIndex(f.Index)
+			v := reflect.ValueOf(other)
 			if v.Kind() == field.Kind() && v.CanConvert(field.Type()) {
 				field.Set(v.Convert(field.Type()))
 				check(f.Name, r)

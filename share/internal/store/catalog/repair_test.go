@@ -71,7 +71,8 @@ func TestDamagedPages(t *testing.T) {
 		t.Fatal(err)
 	}
 	page := os.Getpagesize()
-	stopped, saved := 0, 0
+	stopped := 0
+	saved := 0
 	for from := 0; from < inUse; from += page {
 		at := filepath.Join(t.TempDir(), "catalog.db")
 		data := bytes.Clone(whole)

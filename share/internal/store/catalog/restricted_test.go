@@ -19,7 +19,8 @@ func TestRestrictionsAreRemembered(t *testing.T) {
 	}
 	a, b := content.Root([]byte("a")), content.Root([]byte("b"))
 	me := sharetest.ID(t, sharetest.Key(t, 1))
-	mine, quiet := report.Scope{To: me}, report.Scope{Unlisted: true}
+	mine := report.Scope{To: me}
+	quiet := report.Scope{Unlisted: true}
 	for _, err := range []error{
 		c.Unrestrict("/unknown", a),
 		c.Restrict("/dir", quiet, a, content.Root(nil)),
@@ -32,7 +33,8 @@ func TestRestrictionsAreRemembered(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if c, err = Open(path); err != nil {
+	c, err = Open(path)
+	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
@@ -50,8 +52,9 @@ func TestRestrictionsAreRemembered(t *testing.T) {
 	} {
 		ofPath, errPath := c.RestrictedAt(x.path)
 		ofID, errID := c.Restricted(x.id)
-		got, err := report.Both(ofPath, ofID), errors.Join(errPath, errID)
-		if err != nil || (got == nil) != (x.want == nil) || got != nil && *got != *x.want {
+		got := report.Both(ofPath, ofID)
+		err := errors.Join(errPath, errID)
+		if err != nil || (got == nil) != (x.want == nil) || (got != nil && *got != *x.want) {
 			t.Errorf("%s with %s is for %+v, %v, want %+v", x.path, x.id.Short(), got, err, x.want)
 		}
 	}

@@ -63,7 +63,7 @@ func TestFindReadsASmallPartOfTheListing(t *testing.T) {
 		"d": "", "a": "", "e": "", "d000/file": "", "d499/file 049999/x": "", "d010.tx": "",
 	} {
 		e, found, err := Find(bytes.NewReader(list), int64(len(list)), names.Path(p))
-		if err != nil || found != (want != "") || found && string(e.Path) != want && !strings.HasSuffix(string(e.Path), ".empty") {
+		if err != nil || found != (want != "") || (found && string(e.Path) != want && !strings.HasSuffix(string(e.Path), ".empty")) {
 			t.Errorf("Find(%s) = %+v, %v, %v, want %q", p, e, found, err, want)
 		}
 	}

@@ -24,7 +24,8 @@ func TestOnlySettledFilesCountInAWorkingFolder(t *testing.T) {
 		"on two days":         {age: 30 * day, lost: 1, earlier: 4, sinceEarlier: day},
 		"the clock was ahead": {age: -400 * day, lost: 5, want: true},
 	} {
-		g, doubts := Guard{MostFor: time.Hour}, Doubts{"directory": false}
+		g := Guard{MostFor: time.Hour}
+		doubts := Doubts{"directory": false}
 		for range c.earlier {
 			g.NoteSettledLoss(now.Add(-c.sinceEarlier))
 		}

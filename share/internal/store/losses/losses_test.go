@@ -43,7 +43,8 @@ func TestQuestionHoldsItsFiles(t *testing.T) {
 		"most of the rest vanishes": {asks, {wait: later, missing: "abcdefghi", before: 10, after: 1, held: "abcdefghi"}},
 		"an answer ends the count":  {asks, {answered: true, missing: "gh", before: 4, after: 2}},
 	} {
-		g, now := Guard{MostFor: time.Hour, BurstFor: time.Minute}, time.Unix(1e9, 0)
+		g := Guard{MostFor: time.Hour, BurstFor: time.Minute}
+		now := time.Unix(1e9, 0)
 		for i, s := range steps {
 			now = now.Add(s.wait)
 			if s.answered {

@@ -14,7 +14,8 @@ import (
 // A file that was changed a moment ago may be changed again without a new modification time, because file
 // systems have a coarse clock.
 func TestGetDoesNotTrustTimesOfFreshTarget(t *testing.T) {
-	dir, data := t.TempDir(), []byte("there already")
+	dir := t.TempDir()
+	data := []byte("there already")
 	target := sharetest.WriteFile(t, dir, "x", string(data))
 	later := time.Now().Add(time.Hour)
 	if err := os.Chtimes(target, later, later); err != nil {

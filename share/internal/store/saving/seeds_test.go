@@ -63,7 +63,7 @@ func TestSeedsStayInTheirDirectory(t *testing.T) {
 				}
 				got, err := io.ReadAll(f)
 				f.Close()
-				if err != nil || string(got) != want && string(got) != "a song" {
+				if err != nil || (string(got) != want && string(got) != "a song") {
 					t.Errorf("like(%s) found %q, %v, want %q", at, got, err, want)
 				}
 			}

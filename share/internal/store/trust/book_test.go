@@ -30,7 +30,8 @@ func emptyBook(t testing.TB) *Book {
 
 // TestALineOfTheBookThatCantBeReadSaysNothing: an invalid line is ignored, and the others are valid.
 func TestALineOfTheBookThatCantBeReadSaysNothing(t *testing.T) {
-	ann, eve := sharetest.ID(t, sharetest.Key(t, 7)), sharetest.ID(t, sharetest.Key(t, 8))
+	ann := sharetest.ID(t, sharetest.Key(t, 7))
+	eve := sharetest.ID(t, sharetest.Key(t, 8))
 	id := content.Root([]byte("x")).String()
 	const since = " since 2026-11-29T15:04:05Z"
 	for _, test := range []struct {
@@ -68,7 +69,7 @@ func TestALineOfTheBookThatCantBeReadSaysNothing(t *testing.T) {
 			t.Errorf("%s: the lines around it say %+v, %v", test.name, trust, err)
 		}
 		problem := strings.Join(trust.Problems, "\n")
-		if (problem == "") != (test.want == "") || !strings.Contains(problem, test.want) || problem != "" && !strings.HasPrefix(problem, "line 4: ") {
+		if (problem == "") != (test.want == "") || !strings.Contains(problem, test.want) || (problem != "" && !strings.HasPrefix(problem, "line 4: ")) {
 			t.Errorf("%s: it is told %q of it, want %q", test.name, problem, test.want)
 		}
 		if strings.ContainsAny(problem, "\x1b\x00") {
@@ -85,7 +86,8 @@ func TestALineOfTheBookThatCantBeReadSaysNothing(t *testing.T) {
 
 // TestTheBookIsReadAsEditorsSaveIt: blocks remain valid in all formats in which editors save the file.
 func TestTheBookIsReadAsEditorsSaveIt(t *testing.T) {
-	ann, eve := sharetest.ID(t, sharetest.Key(t, 7)), sharetest.ID(t, sharetest.Key(t, 8))
+	ann := sharetest.ID(t, sharetest.Key(t, 7))
+	eve := sharetest.ID(t, sharetest.Key(t, 8))
 	text := bookHead + "peer " + ann.String() + " as \"ann\" since 2026-11-29T15:04:05Z\nblock " + eve.String() + "\n"
 	wide := func(s string, low, high int) string {
 		b := make([]byte, 2*len(s))
@@ -113,7 +115,8 @@ func TestTheBookIsReadAsEditorsSaveIt(t *testing.T) {
 
 func TestTheBookCanBeEdited(t *testing.T) {
 	b := emptyBook(t)
-	ann, eve := sharetest.ID(t, sharetest.Key(t, 7)), sharetest.ID(t, sharetest.Key(t, 8))
+	ann := sharetest.ID(t, sharetest.Key(t, 7))
+	eve := sharetest.ID(t, sharetest.Key(t, 8))
 	if _, err := b.editAndSaveEntries(func(any) bool { return false }, report.Friend{Peer: ann, Name: "ann", Since: nowInSeconds()}, report.Blocked{Peer: eve, Since: nowInSeconds()}); err != nil {
 		t.Fatal(err)
 	}
@@ -144,7 +147,8 @@ func TestTheBookCanBeEdited(t *testing.T) {
 func TestAnEditWithinOneTickIsSeen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // the clock stands still, so the tick does not end on a busy machine
 		b := emptyBook(t)
-		bob, eve := sharetest.ID(t, sharetest.Key(t, 7)), sharetest.ID(t, sharetest.Key(t, 8))
+		bob := sharetest.ID(t, sharetest.Key(t, 7))
+		eve := sharetest.ID(t, sharetest.Key(t, 8))
 		second := time.Now().Truncate(time.Second)
 		for _, p := range []peer.ID{bob, eve} {
 			if err := errors.Join(os.WriteFile(b.filePath(), []byte("block "+p.String()+"\n"), 0o600), os.Chtimes(b.filePath(), second, second)); err != nil {
@@ -173,7 +177,7 @@ func TestTheBookIsWrittenBesideTheOldOne(t *testing.T) {
 	if err != nil || len(files) != 1 || files[0].Name() != bookName {
 		t.Fatalf("the home holds %v, %v, want the book alone", files, err)
 	}
-	if info, err := files[0].Info(); err != nil || runtime.GOOS != "windows" && info.Mode() != 0o600 {
+	if info, err := files[0].Info(); err != nil || (runtime.GOOS != "windows" && info.Mode() != 0o600) {
 		t.Errorf("the book's mode is %v, %v, want 0600", info.Mode(), err)
 	}
 }

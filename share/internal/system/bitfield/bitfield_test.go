@@ -8,7 +8,8 @@ import (
 func TestBitfieldAgreesWithASet(t *testing.T) {
 	for _, n := range []int64{0, 1, 2, 63, 64, 65, 127, 128, 129, 1000} {
 		r := rand.New(rand.NewPCG(uint64(n), 2))
-		b, set := New(n), map[int64]bool{}
+		b := New(n)
+		set := map[int64]bool{}
 		for step := int64(0); step < 2*n; step++ {
 			i := r.Int64N(n)
 			if fresh := b.Set(i); fresh == set[i] {

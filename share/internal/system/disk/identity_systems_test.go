@@ -58,7 +58,8 @@ func TestEditThatKeepsSizeAndTimeChangesTheIdentity(t *testing.T) {
 	was := IdentityOf(info)
 	for now, try := was, 0; now == was; try++ { // the first edits may fall into the same tick of the clock
 		err := errors.Join(root.WriteFile("file", []byte("new"), 0o666), root.Chtimes("file", info.ModTime(), info.ModTime()))
-		if now, _ = Identify(f.Name()); err != nil || now.Mtime != was.Mtime || try == 100_000 {
+		now, _ = Identify(f.Name())
+		if err != nil || now.Mtime != was.Mtime || try == 100_000 {
 			t.Fatalf("after %d edits %+v, %v; before %+v", try, now, err, was)
 		}
 	}

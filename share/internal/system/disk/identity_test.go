@@ -51,7 +51,8 @@ func TestSettledForgetsAFileThatMayChangeWithinTheTick(t *testing.T) {
 
 func TestSysIdentityTellsFilesApart(t *testing.T) {
 	dir := t.TempDir()
-	a, b := sharetest.WriteFile(t, dir, "a", "x"), sharetest.WriteFile(t, dir, "b", "x")
+	a := sharetest.WriteFile(t, dir, "a", "x")
+	b := sharetest.WriteFile(t, dir, "b", "x")
 	identify := func(path string) Identity {
 		id, err := Identify(path)
 		if err != nil {

@@ -23,10 +23,12 @@ func TestALargeIgnoreFileCostsLittle(t *testing.T) {
 			lines = append(lines, p)
 		}
 	}
-	list, began := newPatterns("", lines, nil), time.Now()
+	list := newPatterns("", lines, nil)
+	began := time.Now()
 	for i := range 2_000 {
 		for name, want := range map[string]bool{"old-%d/x.tmp": true, "a/name-%d": true, "a/b-%d.log": true, "build/a/out-%d": true, "other-%d": false} {
-			if name = fmt.Sprintf(name, i); list.excludesPath(name, false) != want {
+			name = fmt.Sprintf(name, i)
+			if list.excludesPath(name, false) != want {
 				t.Errorf("%s is left out: %v", name, !want)
 			}
 		}

@@ -44,7 +44,8 @@ func TestOnlyCachedGroupsAreHashedInPlace(t *testing.T) {
 	if err := f.Truncate(3 * runBytes); err != nil { // a hole is not in the cache
 		t.Fatal(err)
 	}
-	m, o := mapGroups(f, content.Span{First: hashRun, Count: 2 * hashRun}), content.NewOutboard(3*runBytes)
+	m := mapGroups(f, content.Span{First: hashRun, Count: 2 * hashRun})
+	o := content.NewOutboard(3 * runBytes)
 	defer m.close()
 	if !m.hashGroups(content.Span{First: hashRun, Count: hashRun}, o) || o.CV(hashRun) != content.GroupCV(data[runBytes:][:content.GroupSize], hashRun) {
 		t.Error("cached groups were not hashed, or at the wrong place")

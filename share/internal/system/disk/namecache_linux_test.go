@@ -26,7 +26,7 @@ func TestLargeDirectoryIsListedAgainOnlyAfterAChange(t *testing.T) {
 		}
 	}
 	for i := 0; len(c.dirs) == 0; i++ {
-		if info, _ := root.Stat("."); i < cachedNamesMin+10 || IdentityOf(info).Settable() && i < 2*cachedNamesMin {
+		if info, _ := root.Stat("."); i < cachedNamesMin+10 || (IdentityOf(info).Settable() && i < 2*cachedNamesMin) {
 			add(fmt.Sprint(i))
 		} else if IdentityOf(info).Settable() {
 			t.Skip("the times of this disk prove nothing")

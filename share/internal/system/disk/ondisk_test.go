@@ -67,7 +67,10 @@ func TestOldProbesAreRemoved(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer root.Close()
-	old, fresh, full, dir := newProbeFileName("."), newProbeFileName("."), newProbeFileName("."), newProbeFileName(".")
+	old := newProbeFileName(".")
+	fresh := newProbeFileName(".")
+	full := newProbeFileName(".")
+	dir := newProbeFileName(".")
 	if err := errors.Join(root.WriteFile(old, nil, 0o600), root.WriteFile(fresh, nil, 0o600), root.WriteFile(full, []byte("a"), 0o600), root.Mkdir(dir, 0o700)); err != nil {
 		t.Fatal(err)
 	}

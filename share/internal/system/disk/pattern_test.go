@@ -81,7 +81,8 @@ func TestPatternsMeanWhatGitTakesThemFor(t *testing.T) {
 func runGit(t *testing.T, dir, in string, args ...string) string {
 	t.Helper()
 	cmd := exec.Command("git", args...)
-	cmd.Dir, cmd.Stdin = dir, strings.NewReader(in)
+	cmd.Dir = dir
+	cmd.Stdin = strings.NewReader(in)
 	cmd.Env = append(os.Environ(), "GIT_CONFIG_NOSYSTEM=1", "GIT_CONFIG_GLOBAL="+os.DevNull)
 	out, err := cmd.Output()
 	if err != nil && (cmd.ProcessState == nil || cmd.ProcessState.ExitCode() != 1) {
@@ -96,7 +97,8 @@ func TestRandomPatternsMeanWhatGitTakesThemFor(t *testing.T) {
 		t.Skip("there is no git to compare with")
 	}
 	const seed = 1
-	random, dir := rand.New(rand.NewPCG(seed, 0)), t.TempDir()
+	random := rand.New(rand.NewPCG(seed, 0))
+	dir := t.TempDir()
 	of := func(parts ...string) string { return parts[random.IntN(len(parts))] }
 	var sets [][]string
 	var ask strings.Builder

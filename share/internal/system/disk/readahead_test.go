@@ -20,7 +20,8 @@ func TestReadAheadIsUsedOnlyForTheSameDirectory(t *testing.T) {
 			}
 			var ahead ReadAhead
 			defer ahead.Wait()
-			if ahead.Begin(root, "dir"); ahead.Accepts("dir") {
+			ahead.Begin(root, "dir")
+			if ahead.Accepts("dir") {
 				t.Error("a directory would be read twice")
 			}
 			now, err := LstatIn(root, map[bool]string{false: "dir", true: "other"}[replaced])

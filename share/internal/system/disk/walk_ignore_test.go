@@ -50,7 +50,8 @@ func TestNewPatternRefuses(t *testing.T) {
 }
 
 func TestWalkExcludesANameInEitherSpelling(t *testing.T) {
-	nfc, nfd := "r\u00e9sum\u00e9", "re\u0301sume\u0301"
+	nfc := "r\u00e9sum\u00e9"
+	nfd := "re\u0301sume\u0301"
 	for _, onDisk := range []string{nfc, nfd} {
 		for _, pattern := range []string{nfc + ".*", nfd + ".*", "d/" + nfc + ".pdf"} {
 			dir := sharetest.MakeFiles(t, t.TempDir(), "d/a", "d/"+onDisk+".pdf")

@@ -275,7 +275,8 @@ func TestWalkWarnsOfWhatCantBeRead(t *testing.T) {
 }
 
 func TestWalkNamesTwinsOnce(t *testing.T) {
-	nfc, nfd := "\u00e9", "e\u0301"
+	nfc := "\u00e9"
+	nfd := "e\u0301"
 	dir := sharetest.MakeFiles(t, t.TempDir(), nfc+".txt")
 	if f, err := os.OpenFile(filepath.Join(dir, nfd+".txt"), os.O_CREATE|os.O_EXCL, 0o644); err != nil {
 		t.Skip("the file system takes both spellings for one name")
@@ -424,13 +425,14 @@ func TestWalkOfALargeDirectoryNeedsLittleMemory(t *testing.T) {
 		runtime.ReadMemStats(&m)
 		return int64(m.HeapAlloc)
 	}
-	before, visited := live(), 0
+	before := live()
+	visited := 0
 	w := &Walker{
 		Root: root, Skip: func(string, Identity, bool) bool { return false }, Problem: func(p report.Problem) { t.Error(p) },
 		Visit: func(WalkEntry) error {
 			visited++
 			if visited == 1 || visited == files {
-				if each := (live() - before) / int64(files); each > 300 || visited == files && each > 100 {
+				if each := (live() - before) / int64(files); each > 300 || (visited == files && each > 100) {
 					t.Errorf("at visit %d the walk uses %d bytes for each entry, want at most 300, and 100 at the end", visited, each)
 				}
 			}

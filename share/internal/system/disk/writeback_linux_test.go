@@ -29,7 +29,8 @@ func TestWritebackUncaches(t *testing.T) {
 		t.Skip("this file system keeps its data in memory, or does not report what is cached")
 	}
 	for range 100 { // the kernel skips pages that another program is using at this moment
-		if StartWriteback(f, true); cacheOf(t, f).Cache == 0 {
+		StartWriteback(f, true)
+		if cacheOf(t, f).Cache == 0 {
 			break
 		}
 	}

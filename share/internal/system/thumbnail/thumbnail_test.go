@@ -93,8 +93,10 @@ func claimSize(file []byte, marker byte, width, height uint32) []byte {
 // makeJPEGWithRestarts joins the scans of two strips, each of which is one row of 128 units.
 func makeJPEGWithRestarts() []byte {
 	const scanHeaderLen = 14
-	p, scan := paintQuarters(2048, 32), []byte{0xff, markerScan}
-	top, bottom := encodeAs("jpeg", p.SubImage(image.Rect(0, 0, 2048, 16))), encodeAs("jpeg", p.SubImage(image.Rect(0, 16, 2048, 32)))
+	p := paintQuarters(2048, 32)
+	scan := []byte{0xff, markerScan}
+	top := encodeAs("jpeg", p.SubImage(image.Rect(0, 0, 2048, 16)))
+	bottom := encodeAs("jpeg", p.SubImage(image.Rect(0, 16, 2048, 32)))
 	return claimSize(slices.Concat(top[:2], makeSegment(markerInterval, "\x00\x80"), top[2:len(top)-2], []byte{0xff, markerRestart},
 		bottom[bytes.Index(bottom, scan)+scanHeaderLen:]), markerBaseline, 2048, 32)
 }
@@ -133,7 +135,8 @@ func TestWhiteOfLossyWebPStaysWhite(t *testing.T) {
 }
 
 func TestThumbnailsAreUprightAndHaveNoMetadata(t *testing.T) {
-	asJPEG, asPNG := encodeAs("jpeg", paintQuarters(64, 32)), encodeAs("png", paintQuarters(64, 32))
+	asJPEG := encodeAs("jpeg", paintQuarters(64, 32))
+	asPNG := encodeAs("png", paintQuarters(64, 32))
 	for i, want := range []string{"64 RGBW", "64 GRWB", "64 WBGR", "64 BWRG", "32 RBGW", "32 BRWG", "32 WGBR", "32 GWRB"} {
 		for _, layout := range []string{
 			"MM\x00*\x00\x00\x00\x08\x00\x01\x01\x12\x00\x03\x00\x00\x00\x01\x00%c\x00\x00secret",
@@ -154,7 +157,8 @@ func TestThumbnailsAreUprightAndHaveNoMetadata(t *testing.T) {
 
 // paintNoise returns a gradient whose blocks need many coefficients, like those of a photo.
 func paintNoise(width, height, strength int) *image.Gray {
-	p, random := image.NewGray(image.Rect(0, 0, width, height)), rand.New(rand.NewPCG(1, 2))
+	p := image.NewGray(image.Rect(0, 0, width, height))
+	random := rand.New(rand.NewPCG(1, 2))
 	for i := range p.Pix {
 		p.Pix[i] = uint8(i%width/30 + random.IntN(strength))
 	}
@@ -175,7 +179,8 @@ func TestMeansOfBlocksAgreeWithThePixels(t *testing.T) {
 }
 
 func TestBadPicturesNeedLittleMemory(t *testing.T) {
-	photo, small := readSample(t, "422.jpg"), claimSize(readSample(t, "progressive.jpg"), markerProgressive, 1999, 1999)
+	photo := readSample(t, "422.jpg")
+	small := claimSize(readSample(t, "progressive.jpg"), markerProgressive, 1999, 1999)
 	lastScan := small[bytes.LastIndex(small, []byte{0xff, markerScan}) : len(small)-2]
 	for name, file := range map[string][]byte{
 		"empty":      nil,
@@ -211,14 +216,16 @@ func FuzzRender(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, file []byte) {
-		if small, err := renderBytes(file); err != nil && !errors.Is(err, ErrNone) || len(small) > SizeMax {
+		if small, err := renderBytes(file); (err != nil && !errors.Is(err, ErrNone)) || len(small) > SizeMax {
 			t.Errorf("%d bytes, %v", len(small), err)
 		}
 	})
 }
 
 func TestMakerLimitsItsWorkAndItsCache(t *testing.T) {
-	m, budget, file := NewMaker(), NewBudget(), readSample(t, "422.jpg")
+	m := NewMaker()
+	budget := NewBudget()
+	file := readSample(t, "422.jpg")
 	makeFor := func(key string) error {
 		_, err := m.Make(t.Context(), File{bytes.NewReader(file), int64(len(file)), key}, budget)
 		return err

@@ -15,7 +15,8 @@ func TestFileIsSharedOnceWhateverCaseItsPathHas(t *testing.T) {
 	t.Parallel()
 	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
 	path := ann.Write(t, "brief.txt", []byte("one"))
-	other, upper := filepath.Join(filepath.Dir(path), "Brief.txt"), filepath.Join(filepath.Dir(path), "BRIEF.TXT")
+	other := filepath.Join(filepath.Dir(path), "Brief.txt")
+	upper := filepath.Join(filepath.Dir(path), "BRIEF.TXT")
 	os.Link(path, other) // fails if the disk ignores case
 	os.Link(path, upper)
 	ann.Add(t, path, share.AddOptions{})

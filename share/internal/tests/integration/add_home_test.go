@@ -23,7 +23,9 @@ func TestAddTakesWhatHasTheNumberOfAHomesFile(t *testing.T) {
 	t.Parallel()
 	p, _ := librarytest.Start(t, node.Config{NoDHT: true})
 	dir := t.TempDir()
-	own, first, second := filepath.Join(p.Dir(), "own"), filepath.Join(dir, "first.txt"), filepath.Join(dir, "second.txt")
+	own := filepath.Join(p.Dir(), "own")
+	first := filepath.Join(dir, "first.txt")
+	second := filepath.Join(dir, "second.txt")
 	for _, path := range []string{own, first} {
 		if err := os.WriteFile(path, []byte(path), 0o644); err != nil {
 			t.Fatal(err)

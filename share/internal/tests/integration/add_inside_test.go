@@ -66,7 +66,8 @@ func TestFolderGoesWholeBeyondTheBoundsOfItsDownloads(t *testing.T) {
 	t.Parallel()
 	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
 	bob, _ := librarytest.Start(t, node.Config{NoDHT: true})
-	inAnHour, inAMinute := share.Term{Until: time.Now().Add(time.Hour)}, share.Term{Until: time.Now().Add(time.Minute)}
+	inAnHour := share.Term{Until: time.Now().Add(time.Hour)}
+	inAMinute := share.Term{Until: time.Now().Add(time.Minute)}
 	dir := filepath.Dir(bob.Write(t, "in/own", []byte("own")))
 	for name, o := range map[string]share.AddOptions{"near": {Area: ann.Lib.AreaHere()}, "unserved": {Area: ann.Lib.AreaHere()}, "brief": {Term: inAnHour}, "free": {}} {
 		ann.Add(t, ann.Write(t, name, []byte(name)), o)

@@ -81,7 +81,8 @@ func TestDownloadWithholdsWhatIsRestrictedLater(t *testing.T) {
 					t.Fatal("the download is not passed on")
 				}
 
-				path, letter := filepath.Join(got.Path, "in", "letter"), content.Root([]byte("letter"))
+				path := filepath.Join(got.Path, "in", "letter")
+				letter := content.Root([]byte("letter"))
 				o := share.AddOptions{Scope: share.Scope{To: cat.ID()}}
 				switch how {
 				case "unlisted":
@@ -132,7 +133,9 @@ func TestPinGivesWhatIsRestrictedLaterOnlyToMembers(t *testing.T) {
 	for _, source := range []string{"share", "replica", "followed group"} {
 		t.Run(source, func(t *testing.T) {
 			peertest.Simulate(t, func(t *testing.T) {
-				member, cat, eve := startAlone(t), startAlone(t), startAlone(t)
+				member := startAlone(t)
+				cat := startAlone(t)
+				eve := startAlone(t)
 				group := share.Config{IsMember: func(p peer.ID) bool { return p == member.ID() }}
 				if source == "followed group" {
 					group = share.Config{PinSources: func(content.ID) []peer.AddrInfo { return []peer.AddrInfo{member.AddrInfo()} }}
@@ -202,11 +205,13 @@ func TestSealedFolderLeavesOutOnlyAFileThatKeepsChanging(t *testing.T) {
 		edits   int
 		leftOut int64
 	}{{1, 0}, {100, 1}} {
-		text, edits := []byte("log"), x.edits
+		text := []byte("log")
+		edits := x.edits
 		ann.Write(t, "docs/log", text)
 		edit := func(p share.Progress) {
 			if p.Done == 0 && edits > 0 {
-				text, edits = append(text, '.'), edits-1
+				text = append(text, '.')
+				edits--
 				ann.Write(t, "docs/log", text)
 			}
 		}

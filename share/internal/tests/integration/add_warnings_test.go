@@ -46,7 +46,7 @@ func TestAddTellsWhoMayHaveItNow(t *testing.T) {
 		if step.want == "" && step.path == "docs/letter.txt" && step.scope.Unlisted {
 			continue // the copy has it too
 		}
-		if step.want == "" && all != "" || !strings.Contains(all, step.want) {
+		if (step.want == "" && all != "") || !strings.Contains(all, step.want) {
 			t.Errorf("add %s for %+v warned %q, want %q", step.path, step.scope, all, step.want)
 		}
 	}

@@ -40,7 +40,8 @@ func TestAddSeesWritesThroughAMapping(t *testing.T) {
 	if s := librarytest.Add(t, l, path, share.AddOptions{}); s.ID != content.Root([]byte("six")) {
 		t.Errorf("it is shared as %s, want %s", s.ID, content.Root([]byte("six")))
 	}
-	if f, err = os.Open(path); err != nil {
+	f, err = os.Open(path)
+	if err != nil {
 		t.Fatal(err)
 	}
 	defer f.Close()

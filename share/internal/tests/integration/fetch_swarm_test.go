@@ -133,7 +133,8 @@ func startGuide(t *testing.T, source *peertest.Liar, holder peer.ID, advise advi
 func TestSwarmSurvivesLies(t *testing.T) {
 	t.Parallel()
 	data := sharetest.Bytes(4*content.GroupSize, "film")
-	honest, askHolder := peertest.NoLie, answerWants(wire.SwarmAsk, 1)
+	honest := peertest.NoLie
+	askHolder := answerWants(wire.SwarmAsk, 1)
 	for name, c := range map[string]struct {
 		guide, holder func(*peertest.Liar, uint32, wire.DataRequest) []byte
 		advise        adviser

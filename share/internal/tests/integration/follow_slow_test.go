@@ -125,7 +125,7 @@ func TestFollowAppliesLaterChangesDuringASlowDownload(t *testing.T) {
 		f.must(os.Remove(f.original("removed")), os.Remove(f.original("film.avi")), os.Chmod(f.original("private"), 0o600))
 		f.publish()
 		f.await("the deletion", func() bool { return f.lacks("removed") })
-		if info, err := os.Stat(f.copyOf("private")); err != nil || runtime.GOOS != "windows" && info.Mode().Perm() != 0o600 {
+		if info, err := os.Stat(f.copyOf("private")); err != nil || (runtime.GOOS != "windows" && info.Mode().Perm() != 0o600) {
 			t.Errorf("the private file is %v (%v)", info, err)
 		}
 		time.Sleep(10 * time.Second)

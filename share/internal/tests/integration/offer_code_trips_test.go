@@ -18,7 +18,8 @@ import (
 // takes the same time. The search for the sender and the handshakes of a new connection are not simulated, and
 // the last message of a stream takes no time.
 func TestACodeNeedsFewRoundTrips(t *testing.T) {
-	dir, homes := t.TempDir(), []string{t.TempDir(), t.TempDir()}
+	dir := t.TempDir()
+	homes := []string{t.TempDir(), t.TempDir()}
 	path := filepath.Join(dir, "note.txt")
 	if err := os.WriteFile(path, []byte("hello"), 0o600); err != nil {
 		t.Fatal(err)
@@ -46,7 +47,8 @@ func TestACodeNeedsFewRoundTrips(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		proved, saved := messages(), 0
+		proved := messages()
+		saved := 0
 		if _, err := libs[1].Take(t.Context(), got, share.TakeOptions{Target: filepath.Join(dir, "copy.txt"), Taken: func(share.Got) { saved = messages() }}); err != nil {
 			t.Fatal(err)
 		}

@@ -86,7 +86,8 @@ func awaitReach(t *testing.T, p *librarytest.Peer, other peer.ID) {
 // leave sends files by way of nas, and returns when nas has them.
 func (n *leftNet) leave(t *testing.T, o share.SendOptions) report.Offer {
 	t.Helper()
-	o.Leave, o.LeaveAt = true, []peer.ID{n.ann.ID(), n.nas.ID()}
+	o.Leave = true
+	o.LeaveAt = []peer.ID{n.ann.ID(), n.nas.ID()}
 	made, err := n.ann.Lib.Send(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
@@ -238,7 +239,8 @@ func TestWhatIsLeftSurvivesRestarts(t *testing.T) {
 	t.Parallel()
 	n := startLeftNet(t, 1<<30)
 	talk := n.ann.Write(t, "talk.mp4", []byte("talk"))
-	made, ended := n.leave(t, share.SendOptions{Paths: []string{talk}}), n.leave(t, share.SendOptions{Text: "forget it"})
+	made := n.leave(t, share.SendOptions{Paths: []string{talk}})
+	ended := n.leave(t, share.SendOptions{Text: "forget it"})
 	n.stopNAS()
 	if err := n.ann.Lib.EndOffer(t.Context(), ended.ID); !errors.Is(err, share.ErrUnreachable) {
 		t.Errorf("an offer ends without its holder: %v", err)
@@ -283,7 +285,8 @@ func TestHoldersRefuse(t *testing.T) {
 	t.Parallel()
 	n := startLeftNet(t, 1<<20)
 	stranger := n.receiver(t)
-	small, large := n.ann.Write(t, "small.bin", sharetest.Bytes(600_000, "small")), n.ann.Write(t, "large.bin", sharetest.Bytes(1<<20, "large"))
+	small := n.ann.Write(t, "small.bin", sharetest.Bytes(600_000, "small"))
+	large := n.ann.Write(t, "large.bin", sharetest.Bytes(1<<20, "large"))
 	for reason, tt := range map[string]struct {
 		from *librarytest.Peer
 		o    share.SendOptions
@@ -317,7 +320,8 @@ func TestHoldersRefuse(t *testing.T) {
 		many[i] = filepath.Join(n.ann.Folder, strings.Repeat("x", i+1))
 	}
 	for _, o := range []share.SendOptions{{Paths: many}, {Text: "hi", To: n.nas.ID()}, {Text: "hi", Expire: 31 * 24 * time.Hour}, {Text: strings.Repeat("\x01", report.OfferTextMax)}} {
-		o.Leave, o.LeaveAt = true, []peer.ID{n.nas.ID()}
+		o.Leave = true
+		o.LeaveAt = []peer.ID{n.nas.ID()}
 		if _, err := n.ann.Lib.Send(t.Context(), o); !errors.Is(err, share.ErrRefused) || errors.Is(err, share.ErrNoHolder) {
 			t.Errorf("Send(%+v) = %v", o, err)
 		}
@@ -356,12 +360,14 @@ func TestWhatIsLeftExpires(t *testing.T) {
 	talk := n.ann.Write(t, "talk.mp4", []byte("talk"))
 	for life := 2 * time.Second; made.State != report.OfferLeft; life *= 2 { // on a slow machine, the offer may expire before it arrives
 		var err error
-		if made, err = n.ann.Lib.Send(t.Context(), share.SendOptions{Paths: []string{talk}, Leave: true, LeaveAt: []peer.ID{n.nas.ID()}, Expire: life}); err != nil {
+		made, err = n.ann.Lib.Send(t.Context(), share.SendOptions{Paths: []string{talk}, Leave: true, LeaveAt: []peer.ID{n.nas.ID()}, Expire: life})
+		if err != nil {
 			t.Fatal(err)
 		}
 		for changed := n.ann.Lib.OffersChanged(); made.State.Open(); changed = n.ann.Lib.OffersChanged() {
 			all := n.ann.Lib.Offers()
-			if made = all[len(all)-1]; made.State.Open() {
+			made = all[len(all)-1]
+			if made.State.Open() {
 				<-changed
 			}
 		}
@@ -524,7 +530,8 @@ func TestALongCodeMayBeEnteredEarly(t *testing.T) {
 		if p.Total != int64(len(film)) {
 			t.Errorf("progress: %+v", p)
 		}
-		if most = max(most, p.Done); p.Done > 12<<20 {
+		most = max(most, p.Done)
+		if p.Done > 12<<20 {
 			cancel()
 		}
 	}})
@@ -564,7 +571,8 @@ func TestWrongLongCodesDoNotEndWhatIsLeft(t *testing.T) {
 	t.Parallel()
 	n := startLeftNet(t, 1<<30)
 	made := n.leave(t, share.SendOptions{Paths: []string{n.ann.Write(t, "talk.mp4", []byte("talk"))}})
-	bob, code := n.receiver(t), peertest.ParseCode(t, made.Code)
+	bob := n.receiver(t)
+	code := peertest.ParseCode(t, made.Code)
 	wrong := code
 	wrong.Words = "zoo-zoo-zoo-zoo-zoo-zoo"
 	for range 4 {

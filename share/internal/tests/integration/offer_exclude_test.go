@@ -46,7 +46,8 @@ func TestOfferLacksExcludedFiles(t *testing.T) {
 	for _, leaves := range []bool{false, true} {
 		n := startLeftNet(t, 1<<30)
 		bob, _ := librarytest.Start(t, node.Config{Bootstrap: n.boot})
-		proj, source := writeProject(t, n.ann), n.ann
+		proj := writeProject(t, n.ann)
+		source := n.ann
 		var hidden []string
 		made, err := n.ann.Lib.Send(t.Context(), share.SendOptions{Paths: []string{proj}, Exclude: map[string][]string{proj: {".env"}},
 			Leave: leaves, LeaveAt: []peer.ID{n.nas.ID()}, HasHidden: func(paths []string) { hidden = paths }})
@@ -71,7 +72,8 @@ func TestReceiverGetsNoExcludedFileByItsID(t *testing.T) {
 	t.Parallel()
 	net := librarytest.StartNetwork(t, 3)
 	ann, bob, cat := net[1], net[2], net[3]
-	proj, fromAnn := writeProject(t, ann), []peer.AddrInfo{ann.AddrInfo()}
+	proj := writeProject(t, ann)
+	fromAnn := []peer.AddrInfo{ann.AddrInfo()}
 	made, err := ann.Lib.Send(t.Context(), share.SendOptions{Paths: []string{proj}, Exclude: map[string][]string{proj: {".env"}}})
 	if err != nil {
 		t.Fatal(err)

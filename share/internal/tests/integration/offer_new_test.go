@@ -23,7 +23,9 @@ import (
 // early, and the result of Send.
 func sendHeld(t *testing.T, p *librarytest.Peer, paths ...string) (early report.Offer, release func(), sent <-chan sendResult) {
 	t.Helper()
-	opened, released, done := make(chan report.Offer, 1), make(chan struct{}), make(chan sendResult, 1)
+	opened := make(chan report.Offer, 1)
+	released := make(chan struct{})
+	done := make(chan sendResult, 1)
 	go func() {
 		o, err := p.Lib.Send(t.Context(), share.SendOptions{Paths: paths, Opened: func(o report.Offer) { opened <- o },
 			Progress: func(report.Progress) { <-released }})

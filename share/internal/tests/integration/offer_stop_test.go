@@ -98,7 +98,8 @@ func TestASenderLearnsThatTheReceiverStopped(t *testing.T) {
 	t.Parallel()
 	net := librarytest.StartNetwork(t, 2)
 	ann, bob := net[1], net[2]
-	small, large := ann.Write(t, "a.txt", []byte("a")), ann.Write(t, "film.mp4", sharetest.Bytes(12<<20, "film"))
+	small := ann.Write(t, "a.txt", []byte("a"))
+	large := ann.Write(t, "film.mp4", sharetest.Bytes(12<<20, "film"))
 	o, err := ann.Lib.Send(t.Context(), share.SendOptions{Paths: []string{small, large}})
 	if err != nil {
 		t.Fatal(err)
@@ -146,7 +147,9 @@ func TestAReceiverWaitsForASenderThatDisappears(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	quarter, waits, ended := make(chan struct{}), make(chan string, 8), make(chan error, 1)
+	quarter := make(chan struct{})
+	waits := make(chan string, 8)
+	ended := make(chan error, 1)
 	go func() {
 		_, err := takeAndStop(t.Context(), ann, bob, o, func() {
 			kill()

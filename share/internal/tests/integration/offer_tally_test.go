@@ -58,7 +58,8 @@ func TestBothSidesStoreOneOutcome(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			atAnn, atBob := node.Config{Dir: t.TempDir()}, node.Config{Dir: t.TempDir()}
+			atAnn := node.Config{Dir: t.TempDir()}
+			atBob := node.Config{Dir: t.TempDir()}
 			ann, stopAnn := librarytest.Start(t, atAnn)
 			bob, stopBob := librarytest.Start(t, atBob)
 			check(ann.Connect(t.Context(), bob.AddrInfo()))

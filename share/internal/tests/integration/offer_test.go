@@ -55,7 +55,8 @@ func TestWhatIsSentArrivesAndGoesToNobodyElse(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		what, _ := names.ParseWhat(id)
 		_, err := eve.Lib.Get(ctx, what, share.GetOptions{Dir: eve.Folder, Peers: []peer.AddrInfo{ann.AddrInfo(), bob.AddrInfo()}})
-		if cancel(); err == nil {
+		cancel()
+		if err == nil {
 			t.Errorf("a third peer gets %s", id)
 		}
 	}
@@ -115,7 +116,8 @@ func TestSendLeavesOutWhatAddLeftOut(t *testing.T) {
 // its share keeps its rules, and the offer keeps its own.
 func TestSendIncludesHiddenFiles(t *testing.T) {
 	t.Parallel()
-	l, dir := librarytest.Open(t, share.Config{}), t.TempDir()
+	l := librarytest.Open(t, share.Config{})
+	dir := t.TempDir()
 	for _, name := range []string{"index.html", ".env", ".git/HEAD", "css/.keep"} {
 		sharetest.WriteFile(t, dir, "site/"+name, "12345")
 	}
@@ -148,7 +150,8 @@ func TestWhatIsGoneKeepsNothingBack(t *testing.T) {
 	t.Parallel()
 	net := librarytest.StartNetwork(t, 2)
 	ann, bob := net[1], net[2]
-	gone, stays := ann.Write(t, "gone.txt", []byte("gone")), ann.Write(t, "stays.txt", []byte("stays"))
+	gone := ann.Write(t, "gone.txt", []byte("gone"))
+	stays := ann.Write(t, "stays.txt", []byte("stays"))
 	o, err := ann.Lib.Send(t.Context(), share.SendOptions{Paths: []string{gone, stays}})
 	if err != nil {
 		t.Fatal(err)
@@ -169,7 +172,8 @@ func TestWhatIsGoneKeepsNothingBack(t *testing.T) {
 		t.Errorf("the sender is told %+v", now)
 	}
 	ann.Write(t, "gone.txt", []byte("back"))
-	if got, err = bob.Lib.ReceiveCode(t.Context(), peertest.ParseCode(t, o.Code), share.ReceiveOptions{}); err != nil {
+	got, err = bob.Lib.ReceiveCode(t.Context(), peertest.ParseCode(t, o.Code), share.ReceiveOptions{})
+	if err != nil {
 		t.Fatal(err)
 	}
 	if _, err := bob.Lib.Take(t.Context(), got, share.TakeOptions{Dir: bob.Folder}); err != nil {

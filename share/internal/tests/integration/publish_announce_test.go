@@ -70,7 +70,8 @@ func TestLinkOfAPeerWithoutAddresses(t *testing.T) {
 
 func TestScopeAllows(t *testing.T) {
 	t.Parallel()
-	ann, bob := sharetest.ID(t, sharetest.Key(t, 7)), sharetest.ID(t, sharetest.Key(t, 8))
+	ann := sharetest.ID(t, sharetest.Key(t, 7))
+	bob := sharetest.ID(t, sharetest.Key(t, 8))
 	type call struct {
 		p   peer.ID
 		via node.Via
@@ -117,7 +118,7 @@ func TestShareToOnePeerIsServedToThatPeerOnly(t *testing.T) {
 			t.Errorf("the stranger's Get(%s) = %v, want that it is not found or refused", what, err)
 		}
 	}
-	if left, err := os.ReadDir(stranger.Folder); err != nil && !errors.Is(err, fs.ErrNotExist) || len(left) != 0 {
+	if left, err := os.ReadDir(stranger.Folder); (err != nil && !errors.Is(err, fs.ErrNotExist)) || len(left) != 0 {
 		t.Errorf("the stranger has %v", left)
 	}
 }

@@ -62,7 +62,8 @@ func TestPausedSharesGoOnlyToMembersThatKnowTheID(t *testing.T) {
 		_, err := bob.Lib.Get(t.Context(), w, share.GetOptions{Dir: bob.Folder, Peers: []peer.AddrInfo{ann.AddrInfo()}})
 		return err == nil
 	}
-	byName, byID := names.What{Name: s.Name}, names.What{ID: s.ID}
+	byName := names.What{Name: s.Name}
+	byID := names.What{ID: s.ID}
 
 	ann.Lib.PauseShares()
 	if gets(byName) || gets(byID) {

@@ -69,7 +69,8 @@ func TestANewVersionReplacesTheOldOneAndSaysSo(t *testing.T) {
 func TestAnOldManifestIsNotSoldAsNew(t *testing.T) {
 	t.Parallel()
 	p := peertest.NewPublisher(t)
-	old, now := peertest.NewLiar(t, []byte("an old version"), peertest.NoLie), peertest.NewLiar(t, []byte("the new version"), peertest.NoLie)
+	old := peertest.NewLiar(t, []byte("an old version"), peertest.NoLie)
+	now := peertest.NewLiar(t, []byte("the new version"), peertest.NoLie)
 	m := p.Manifest("plan.txt", old.ID, 14)
 	m.Seq -= 1000
 	oldLine := append(peertest.ManifestLine(p.Sign(t, m)), peertest.EndLine...)
@@ -101,9 +102,12 @@ func TestNoBadRecordEntersADHT(t *testing.T) {
 	id := content.Root([]byte("plan"))
 	key := manifest.Key(ann.ID, names.Name("plan.txt").Digest())
 	good := ann.Manifest("plan.txt", id, 4)
-	older, expired, future := good, good, good
+	older := good
+	expired := good
+	future := good
 	older.Seq -= 1000
-	expired.Issued, expired.Expires = expired.Issued.AddDate(-1, 0, 0), expired.Expires.AddDate(-1, 0, 0)
+	expired.Issued = expired.Issued.AddDate(-1, 0, 0)
+	expired.Expires = expired.Expires.AddDate(-1, 0, 0)
 	future.Seq = time.Now().AddDate(1, 0, 0).UnixMilli()
 	put := func(by peertest.Publisher, m report.Manifest) (int, error) {
 		e, err := node.DecodeEnvelope(by.Sign(t, m))

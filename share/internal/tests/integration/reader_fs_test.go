@@ -118,7 +118,7 @@ func TestReadAtManyPlacesAtOnce(t *testing.T) {
 				got := make([]byte, 1000)
 				n, err := r.ReadAt(got, at)
 				want := data[at:min(at+1000, int64(len(data)))]
-				if !bytes.Equal(got[:n], want) || (err == io.EOF) != (n < 1000) || err != nil && err != io.EOF {
+				if !bytes.Equal(got[:n], want) || (err == io.EOF) != (n < 1000) || (err != nil && err != io.EOF) {
 					t.Errorf("ReadAt(1000 bytes, %d) = %d bytes, %v, want %d", at, n, err, len(want))
 				}
 			}
@@ -140,7 +140,8 @@ func TestReaderTellsWhatIsClosed(t *testing.T) {
 	t.Parallel()
 	p, _ := librarytest.Start(t, node.Config{NoDHT: true})
 	link := p.Lib.Link(p.Add(t, p.Write(t, "a.txt", []byte("hello")), share.AddOptions{})).String()
-	closed, open := openReader(t, p, link, share.OpenOptions{}), openReader(t, p, link, share.OpenOptions{})
+	closed := openReader(t, p, link, share.OpenOptions{})
+	open := openReader(t, p, link, share.OpenOptions{})
 	both := func(r *share.Reader) error {
 		_, err := r.Read(make([]byte, 1))
 		_, errAt := r.ReadAt(make([]byte, 1), 1)

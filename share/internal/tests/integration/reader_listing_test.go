@@ -29,7 +29,8 @@ func TestGetOfOneFileDownloadsAPartOfALargeListing(t *testing.T) {
 		sharer.Write(t, fmt.Sprintf("tree/%s%04d", deep, i), fmt.Append(nil, i))
 	}
 	s := sharer.Add(t, filepath.Join(sharer.Folder, "tree"), share.AddOptions{})
-	link, size := sharer.Lib.Link(s).String(), int64(1700*len(deep))
+	link := sharer.Lib.Link(s).String()
+	size := int64(1700 * len(deep))
 
 	got, err := getter.Get(t, link, share.GetOptions{Path: names.Path(deep + "1234"), Target: filepath.Join(getter.Folder, "one")})
 	if err != nil || got.Size != 4 {

@@ -78,7 +78,8 @@ func wantReceived(t *testing.T, p *librarytest.Peer, limit int64, fn func()) {
 	before := countReceived(t, p)
 	fn()
 	got := countReceived(t, p) - before
-	if t.Logf("received %d bytes", got); got > limit {
+	t.Logf("received %d bytes", got)
+	if got > limit {
 		t.Errorf("received %d bytes, want at most %d", got, limit)
 	}
 }
@@ -87,7 +88,9 @@ func wantReceived(t *testing.T, p *librarytest.Peer, limit int64, fn func()) {
 func replaceFile(t *testing.T, to *librarytest.Peer, from peer.AddrInfo, path string, data []byte, o share.GetOptions) share.Got {
 	t.Helper()
 	id, _ := peertest.HashOf(t, data)
-	o.Target, o.Force, o.Peers = path, true, []peer.AddrInfo{from}
+	o.Target = path
+	o.Force = true
+	o.Peers = []peer.AddrInfo{from}
 	got, err := to.Get(t, id.String(), o)
 	must(t, err)
 	sharetest.MustHold(t, path, data)
@@ -151,7 +154,8 @@ func TestRandomEditsGiveTheRightFile(t *testing.T) {
 	path := bob.Write(t, "file", data)
 	for round := range 20 {
 		for range 1 + random.IntN(6) {
-			at, length := random.IntN(len(data)), random.IntN(1<<random.IntN(20))
+			at := random.IntN(len(data))
+			length := random.IntN(1 << random.IntN(20))
 			end := min(at+length, len(data)-1)
 			switch random.IntN(3) {
 			case 0:
@@ -196,7 +200,8 @@ func awaitFile(t *testing.T, path string, want []byte) {
 func TestSyncDownloadsOnlyChanges(t *testing.T) {
 	ann, bob := startPeer(t), startPeer(t)
 	old := makeOldVersion()
-	path, copied := ann.Write(t, "notes/file", old), filepath.Join(bob.Folder, "notes", "file")
+	path := ann.Write(t, "notes/file", old)
+	copied := filepath.Join(bob.Folder, "notes", "file")
 	s, err := ann.Lib.Sync(t.Context(), filepath.Dir(path), share.SyncOptions{})
 	must(t, err)
 	code, err := names.ParseCode(s.Code)
@@ -384,7 +389,8 @@ func TestFalseAnswersCostOnlyTime(t *testing.T) {
 func TestEditOfOldVersionIsNoFaultOfThePeer(t *testing.T) {
 	bob := startPeer(t)
 	old := sharetest.Bytes(mib, "old")
-	data, path := sharetest.Flipped(old, 100_000), bob.Write(t, "file", old)
+	data := sharetest.Flipped(old, 100_000)
+	path := bob.Write(t, "file", old)
 	ann := startLiar(t, data, func(q wire.RecipeRequest, honest []byte) []byte {
 		if len(q.Ranges) > 0 {
 			if err := os.WriteFile(path, sharetest.Flipped(old, 5), 0o644); err != nil {
@@ -423,8 +429,10 @@ func TestSearchContinuesWhenThePeerReturns(t *testing.T) {
 	data := insertLines(old, 100_000)
 	id := ann.Add(t, ann.Write(t, "file", data), share.AddOptions{}).ID
 	ann.Lib.SetLimits(slowLine/2, 0)
-	path, from := bob.Write(t, "file", old), ann.AddrInfo()
-	begun, ended := make(chan struct{}, 1), make(chan error, 1)
+	path := bob.Write(t, "file", old)
+	from := ann.AddrInfo()
+	begun := make(chan struct{}, 1)
+	ended := make(chan error, 1)
 	wantReceived(t, bob, 2*mib, func() {
 		go func() {
 			_, err := bob.Get(t, id.String(), share.GetOptions{Target: path, Force: true, Peers: []peer.AddrInfo{from}, Progress: func(p share.Progress) {

@@ -73,7 +73,8 @@ func TestRecipesHaveTheAccessRulesOfTheFile(t *testing.T) {
 			ann, bob := startPeer(t), startPeer(t)
 			path := ann.Write(t, "film", data)
 			ann.Add(t, path, share.AddOptions{})
-			s, q := openStream(t, bob, ann), wire.RecipeRequest{ID: id, Size: mib, PassedOn: test.passedOn}
+			s := openStream(t, bob, ann)
+			q := wire.RecipeRequest{ID: id, Size: mib, PassedOn: test.passedOn}
 			if a := ask(t, s, q); !bytes.Equal(a.Data, recipe.Encode(data[:content.GroupSize])) {
 				t.Fatalf("the answer before the change is %+v, want the recipe", a)
 			}

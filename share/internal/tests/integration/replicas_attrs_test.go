@@ -13,7 +13,8 @@ import (
 
 func TestReplicaCountsWithoutItsTimesAndModes(t *testing.T) {
 	t.Parallel()
-	ctx, home := t.Context(), t.TempDir()
+	ctx := t.Context()
+	home := t.TempDir()
 	check := func(_ any, err error) {
 		t.Helper()
 		if err != nil {

@@ -24,7 +24,8 @@ func startHolder(t *testing.T, d *sharetest.RefusingDisk) *librarytest.Peer {
 	home := t.TempDir()
 	_, stop := librarytest.Start(t, node.Config{Dir: home})
 	stop()
-	store, on := filepath.Join(home, "store"), filepath.Join(d.Dir, "store")
+	store := filepath.Join(home, "store")
+	on := filepath.Join(d.Dir, "store")
 	if err := errors.Join(os.RemoveAll(store), os.Mkdir(on, 0o700), os.Symlink(on, store)); err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +69,8 @@ func TestVerifyReadsTheDisk(t *testing.T) {
 		return
 	}
 	sharer, _ := librarytest.Start(t, node.Config{})
-	film, replica := sharetest.Bytes(2<<20, "film"), sharetest.Bytes(2<<20, "replica")
+	film := sharetest.Bytes(2<<20, "film")
+	replica := sharetest.Bytes(2<<20, "replica")
 	holder := startHolder(t, disk)
 	holder.Folder = filepath.Join(disk.Dir, "shared")
 	shared := holder.Add(t, holder.Write(t, "film", film), share.AddOptions{})

@@ -34,7 +34,7 @@ func TestGetByIDBelievesNoManifestOfAnotherContent(t *testing.T) {
 	m.Kind = names.KindDir
 	host := peertest.Start(t, nil, peertest.Handlers{wire.DataProtocol: liar.Serve, wire.MetaProtocol: peertest.AnswerMeta(append(peertest.ManifestLine(p.Sign(t, m)), peertest.EndLine...))})
 	got, err := getter.Get(t, liar.ID.String(), share.GetOptions{NoServe: true, Peers: []peer.AddrInfo{host.AddrInfo()}})
-	if got.Name == "album" || err == nil && got.Kind != names.KindFile {
+	if got.Name == "album" || (err == nil && got.Kind != names.KindFile) {
 		t.Errorf("Get = %+v, %v: it took the manifest of another content", got, err)
 	}
 	if err == nil {
@@ -91,7 +91,9 @@ func TestAFloodedNameIsAskedOfSome(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		nodes := nodetest.New(t, flooders+3)
-		ann, getter, rest := nodes[1], nodes[2], nodes[3:]
+		ann := nodes[1]
+		getter := nodes[2]
+		rest := nodes[3:]
 		asked := 0
 		for i, n := range rest {
 			p := peertest.NewPublisher(t)
@@ -120,7 +122,8 @@ func TestAFloodedNameIsAskedOfSome(t *testing.T) {
 		}
 		get := func(what string, o share.GetOptions) (content.ID, error) {
 			begun := time.Now()
-			o.Dir, o.NoServe = t.TempDir(), true
+			o.Dir = t.TempDir()
+			o.NoServe = true
 			o.Tried = func(e report.Tried) {
 				if e.Source == "peer" && e.Found == report.FoundDHT {
 					asked++

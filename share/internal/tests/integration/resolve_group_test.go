@@ -28,7 +28,8 @@ func TestGroupsAreAskedBeforeStrangers(t *testing.T) {
 			Holders: []peer.AddrInfo{member.AddrInfo()}}
 	}
 	stale := entry("office", pinned)
-	stale.Stale, stale.Age = true, 3*time.Second
+	stale.Stale = true
+	stale.Age = 3 * time.Second
 	noQuorum := errors.New("the group has no quorum")
 	for _, test := range []struct {
 		name    string
@@ -62,9 +63,11 @@ func TestGroupsAreAskedBeforeStrangers(t *testing.T) {
 				return test.answer, test.err
 			}, func() bool { return true })
 			var notes []string
-			what, o := test.what, test.options
+			what := test.what
+			o := test.options
 			what.Name = "report.pdf"
-			o.Dir, o.Peers = t.TempDir(), []peer.AddrInfo{stranger.AddrInfo()}
+			o.Dir = t.TempDir()
+			o.Peers = []peer.AddrInfo{stranger.AddrInfo()}
 			o.Note = func(s string) { notes = append(notes, s) }
 			got, err := getter.Lib.Get(t.Context(), what, o)
 			if !errors.Is(err, test.wantErr) {

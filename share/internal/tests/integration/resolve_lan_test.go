@@ -60,7 +60,8 @@ func TestTransferUnderWayTakesUpANeighbor(t *testing.T) {
 	two := make(chan struct{}) // closed when there are two sources
 	spans := 0
 	slow := peertest.NewLiar(t, data, peertest.InSpans(func(l *peertest.Liar, tag uint32, q wire.DataRequest) []byte {
-		if spans++; spans > 1 {
+		spans++
+		if spans > 1 {
 			<-two
 		}
 		return nil
@@ -74,7 +75,8 @@ func TestTransferUnderWayTakesUpANeighbor(t *testing.T) {
 	var got share.Got
 	ended := make(chan error, 1)
 	go func() {
-		moving, both := false, false
+		moving := false
+		both := false
 		var err error
 		got, err = getter.Lib.Get(ctx, names.What{ID: slow.ID, Kind: names.KindFile}, share.GetOptions{
 			Dir: t.TempDir(), Peers: []peer.AddrInfo{source.AddrInfo()},
@@ -100,7 +102,7 @@ func TestTransferUnderWayTakesUpANeighbor(t *testing.T) {
 	if err := <-ended; err != nil {
 		t.Fatal(err)
 	}
-	if len(got.Sources) != 2 || got.Sources[0].Peer != late.ID() && got.Sources[1].Peer != late.ID() {
+	if len(got.Sources) != 2 || (got.Sources[0].Peer != late.ID() && got.Sources[1].Peer != late.ID()) {
 		t.Errorf("sources = %+v, want the first one and the neighbor %s", got.Sources, late.ID())
 	}
 }

@@ -30,7 +30,8 @@ func runOut(m *report.Manifest) {
 }
 
 func ofTomorrow(m *report.Manifest) {
-	m.Issued, m.Seq = m.Issued.Add(25*time.Hour), m.Seq+(25*time.Hour).Milliseconds()
+	m.Issued = m.Issued.Add(25 * time.Hour)
+	m.Seq += (25 * time.Hour).Milliseconds()
 }
 
 func TestOneManifestSpoilsNoOther(t *testing.T) {
@@ -80,7 +81,8 @@ func TestAFriendsUnreadWordIsNotMissing(t *testing.T) {
 	var answer []byte
 	friend := peertest.Start(t, nil, peertest.Handlers{wire.DataProtocol: honest.Serve,
 		wire.MetaProtocol: func(ctx context.Context, s network.Stream) error { return peertest.AnswerMeta(answer)(ctx, s) }})
-	own, other := peertest.Publisher{Key: friend.Key(), ID: friend.ID()}, peertest.NewPublisher(t)
+	own := peertest.Publisher{Key: friend.Key(), ID: friend.ID()}
+	other := peertest.NewPublisher(t)
 	m := own.Manifest("x.bin", content.Root([]byte("the friend's")), 12)
 	ofLaterVersion(&m)
 	answer = slices.Concat(peertest.ManifestLine(own.Sign(t, m)), peertest.ManifestLine(other.Sign(t, other.Manifest("x.bin", honest.ID, int64(len(data))))), []byte(peertest.EndLine))

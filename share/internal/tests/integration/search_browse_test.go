@@ -194,7 +194,8 @@ func TestSharesOfShowsDuplicatesOnce(t *testing.T) {
 		t.Errorf("SharesOf = %+v, %v, want %+v", got, err, want)
 	}
 	got, err = asker.Lib.SharesOf(t.Context(), from, 2)
-	want.First, want.More = want.First[:2], true
+	want.First = want.First[:2]
+	want.More = true
 	if err != nil || !equalShares(got, want) {
 		t.Errorf("SharesOf two = %+v, %v, want %+v", got, err, want)
 	}
@@ -314,8 +315,10 @@ func TestAllSharesAreWholeOrAnError(t *testing.T) {
 	for name, c := range map[string]struct{ years, laterVersions, want int }{
 		"expired": {-1, 0, 2}, "not valid yet": {1, 0, 2}, "of a later version": {0, 1, 1},
 	} {
-		good, odd := p.Manifest("good", sharetest.NumberID(1), 10), p.Manifest("odd", sharetest.NumberID(2), 10)
-		odd.Issued, odd.Expires = odd.Issued.AddDate(c.years, 0, 0), odd.Expires.AddDate(c.years, 0, 0)
+		good := p.Manifest("good", sharetest.NumberID(1), 10)
+		odd := p.Manifest("odd", sharetest.NumberID(2), 10)
+		odd.Issued = odd.Issued.AddDate(c.years, 0, 0)
+		odd.Expires = odd.Expires.AddDate(c.years, 0, 0)
 		odd.V += c.laterVersions
 		answer := slices.Concat(peertest.ManifestLine(p.Sign(t, odd)), peertest.ManifestLine(p.Sign(t, good)), listEnd(2, ""))
 		from := listPeer(t, func(int, wire.MetaRequest) []byte { return answer })

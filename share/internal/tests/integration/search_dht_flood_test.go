@@ -56,7 +56,8 @@ func TestFloodFromOneNetworkDoesNotHideWhatOthersShare(t *testing.T) {
 				t.Error(err)
 			}
 		})
-		libs, runs = append(libs, lib), append(runs, lib.Run)
+		libs = append(libs, lib)
+		runs = append(runs, lib.Run)
 	}
 	for i := 1; i <= hostile; i++ {
 		floodSearches(t, nodes[i], fakes)
@@ -103,7 +104,7 @@ func TestFloodFromOneNetworkDoesNotHideWhatOthersShare(t *testing.T) {
 		if first < 0 || first > 2 {
 			t.Errorf("%s: the first honest result is number %d of %d, want among the first three", query, first+1, len(r.Hits))
 		}
-		if want := min(honest, search.OthersMax); asked < want || query == "report" && asked < honest {
+		if want := min(honest, search.OthersMax); asked < want || (query == "report" && asked < honest) {
 			t.Errorf("%s: %d of %d honest nodes were asked, want at least %d", query, asked, honest, want)
 		}
 		if r.Messages > search.MessagesMax || len(r.Partial) == 0 {

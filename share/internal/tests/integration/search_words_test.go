@@ -59,7 +59,10 @@ func found(r share.SearchResult) (names []names.Name) {
 func TestSearchFindsSharesByWord(t *testing.T) {
 	t.Parallel()
 	net := librarytest.StartNetwork(t, 4)
-	ann, bob, eve, asker := net[1], net[2], net[3], net[4]
+	ann := net[1]
+	bob := net[2]
+	eve := net[3]
+	asker := net[4]
 	final := ann.Add(t, ann.Write(t, "Final Report 2024.pdf", sharetest.Bytes(3000, "final")), share.AddOptions{})
 	ann.Add(t, ann.Write(t, "report draft.txt", []byte("a draft")), share.AddOptions{})
 	ann.Add(t, ann.Write(t, "secret report.pdf", []byte("not for lists")), share.AddOptions{Scope: report.Scope{Unlisted: true}})
@@ -123,7 +126,8 @@ func TestSearchSurvivesEveryLie(t *testing.T) {
 	}{
 		"it does not match": {slices.Concat(manifest(peertest.NewPublisher(t), "other.pdf", nil), end), 1},
 		"it has expired": {slices.Concat(manifest(peertest.NewPublisher(t), "report.pdf", func(m *report.Manifest) {
-			m.Issued, m.Expires = time.Now().Add(-50*time.Hour), time.Now().Add(-25*time.Hour)
+			m.Issued = time.Now().Add(-50 * time.Hour)
+			m.Expires = time.Now().Add(-25 * time.Hour)
 		}), end), 1},
 		"it is of the far future": {slices.Concat(manifest(peertest.NewPublisher(t), "report.pdf", func(m *report.Manifest) {
 			m.Issued = time.Now().Add(100 * time.Hour)
@@ -165,7 +169,8 @@ func TestSearchHeedsTheTrustBook(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, h := range r.Hits {
-			ids, tiers = append(ids, h.ID), append(tiers, h.Tier)
+			ids = append(ids, h.ID)
+			tiers = append(tiers, h.Tier)
 		}
 		return ids, tiers
 	}

@@ -18,7 +18,10 @@ func TestCopiesEndWithTheirOriginal(t *testing.T) {
 			p, _ := librarytest.Start(t, node.Config{NoDHT: true})
 			return p
 		}
-		ann, bob, cat, dan := start(), start(), start(), start()
+		ann := start()
+		bob := start()
+		cat := start()
+		dan := start()
 		from := func(p *librarytest.Peer) share.GetOptions {
 			return share.GetOptions{Peers: []peer.AddrInfo{p.Node.AddrInfo()}}
 		}

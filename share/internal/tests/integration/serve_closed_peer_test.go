@@ -44,7 +44,8 @@ func TestOutsiderGetsOnlySharesForItself(t *testing.T) {
 
 func TestReplicaStaysInItsClosedNetwork(t *testing.T) {
 	t.Parallel()
-	work, home := node.Config{NoDHT: true, NetworkKey: node.NewNetworkKey()}, t.TempDir()
+	work := node.Config{NoDHT: true, NetworkKey: node.NewNetworkKey()}
+	home := t.TempDir()
 	colleague, _ := librarytest.Start(t, work)
 	work.Dir = home
 	ann, stop := librarytest.Start(t, work)

@@ -105,7 +105,7 @@ func TestServerLivesThroughAFloodOfLists(t *testing.T) {
 		wg.Go(func() {
 			for range 25 {
 				end, err := manifest.Read(s, wire.MetaRequest{Op: wire.OpList}, func(report.Manifest, node.Envelope, *report.Scope) error { return nil })
-				if err != nil && !strings.Contains(err.Error(), "busy") || err == nil && end.Total != 4 {
+				if (err != nil && !strings.Contains(err.Error(), "busy")) || (err == nil && end.Total != 4) {
 					t.Errorf("answered %+v, %v", end, err)
 					return
 				}

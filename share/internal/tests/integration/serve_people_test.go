@@ -39,7 +39,7 @@ func TestShareForTwoPeople(t *testing.T) {
 				t.Errorf("for %s: it sees %+v, %v; want the share: %v", step.scope.Who(), shared, err, step.may[p])
 			}
 			found, err := p.Lib.Search(t.Context(), peertest.ParseQuery(t, step.name), share.SearchOptions{Peers: []peer.AddrInfo{ann.AddrInfo()}})
-			if (err == nil) != step.may[p] || err == nil && found.Hits[0].ID != s.ID {
+			if (err == nil) != step.may[p] || (err == nil && found.Hits[0].ID != s.ID) {
 				t.Errorf("for %s: it finds %+v, %v; want the share: %v", step.scope.Who(), found, err, step.may[p])
 			}
 			got, err := p.Get(t, step.name, share.GetOptions{Peers: []peer.AddrInfo{ann.AddrInfo()}})

@@ -151,13 +151,15 @@ func TestChangedFileGetsANewThumbnail(t *testing.T) {
 
 func TestReceiverLooksIntoAnOfferAndPicks(t *testing.T) {
 	t.Parallel()
-	a, ctx := startAlbum(t, node.NetworkKey{}), t.Context()
+	a := startAlbum(t, node.NetworkKey{})
+	ctx := t.Context()
 	all := []string{"trip/a.png", "trip/b.png", "trip/day/c.png", "photo.png"}
 	a.check(os.MkdirAll(filepath.Join(a.ann.Folder, "trip", "day"), 0o755))
 	for i, name := range all {
 		a.ann.Write(t, name, encodePhoto(1+i))
 	}
-	id, bob := a.offerTo(a.bob.ID(), filepath.Join(a.ann.Folder, "trip")), a.bob.Lib
+	id := a.offerTo(a.bob.ID(), filepath.Join(a.ann.Folder, "trip"))
+	bob := a.bob.Lib
 	librarytest.AwaitOffer(t, bob, bob.Inbox, id, share.OfferWaiting)
 	var listed []string
 	for e, err := range bob.ReadOffer(ctx, id) {
@@ -192,8 +194,12 @@ func TestReceiverLooksIntoAnOfferAndPicks(t *testing.T) {
 
 func TestPickedFilesKeepAttributesAndAreReported(t *testing.T) {
 	t.Parallel()
-	a, ctx, then := startAlbum(t, node.NetworkKey{}), t.Context(), time.Unix(1_500_000_000, 0)
-	ann, bob, trip := a.ann.Lib, a.bob.Lib, filepath.Join(a.ann.Folder, "trip")
+	a := startAlbum(t, node.NetworkKey{})
+	ctx := t.Context()
+	then := time.Unix(1_500_000_000, 0)
+	ann := a.ann.Lib
+	bob := a.bob.Lib
+	trip := filepath.Join(a.ann.Folder, "trip")
 	a.check(os.Mkdir(trip, 0o755))
 	a.check(os.Mkdir(filepath.Join(trip, "secret"), 0o700))
 	only := []share.Path{"trip/run", "trip/secret/run2"}
@@ -215,7 +221,7 @@ func TestPickedFilesKeepAttributesAndAreReported(t *testing.T) {
 	for name, mode := range map[string]os.FileMode{"run": original.Mode(), "run2": 0o700} {
 		info, err := os.Stat(filepath.Join(a.bob.Folder, name))
 		a.check(err)
-		if !info.ModTime().Equal(then) || runtime.GOOS != "windows" && info.Mode() != mode {
+		if !info.ModTime().Equal(then) || (runtime.GOOS != "windows" && info.Mode() != mode) {
 			t.Errorf("%s has %v and %v, want %v and %v", name, info.ModTime(), info.Mode(), then, mode)
 		}
 	}

@@ -85,7 +85,8 @@ func testUnfinishedFolder(t *testing.T, way string, size int) {
 	}
 	ann := startPeer(t)
 	bob, _ := librarytest.Start(t, config)
-	dir, ids := filepath.Join(ann.Folder, "album"), make([]content.ID, files)
+	dir := filepath.Join(ann.Folder, "album")
+	ids := make([]content.ID, files)
 	for i := range ids {
 		data := sharetest.Bytes(size, fmt.Sprint(i))
 		ids[i], _ = peertest.HashOf(t, data)
@@ -93,7 +94,8 @@ func testUnfinishedFolder(t *testing.T, way string, size int) {
 	}
 	all := files * int(content.GroupCount(int64(size)))
 	release := ann.HoldUploads(files*size - 1)
-	download, ended := prepareFolderDownload(t, way, ann, bob, dir), make(chan error, 1)
+	download := prepareFolderDownload(t, way, ann, bob, dir)
+	ended := make(chan error, 1)
 	go func() { ended <- download() }()
 	asker := newGroupAsker(t, ann, bob, ids, size)
 	served := all - 1
@@ -122,7 +124,9 @@ func testUnfinishedFolder(t *testing.T, way string, size int) {
 
 // prepareFolderDownload lets ann offer dir, and returns the function by which bob downloads it.
 func prepareFolderDownload(t *testing.T, way string, ann, bob *librarytest.Peer, dir string) func() error {
-	ctx, target, peers := t.Context(), filepath.Join(bob.Folder, "album"), []peer.AddrInfo{ann.AddrInfo()}
+	ctx := t.Context()
+	target := filepath.Join(bob.Folder, "album")
+	peers := []peer.AddrInfo{ann.AddrInfo()}
 	errorOf := func(_ any, err error) error { return err }
 	if way == "sync" {
 		s, err := ann.Lib.Sync(ctx, dir, share.SyncOptions{})
@@ -131,7 +135,8 @@ func prepareFolderDownload(t *testing.T, way string, ann, bob *librarytest.Peer,
 		return func() error { return errorOf(bob.Lib.JoinSync(ctx, code, target, share.SyncOptions{Peers: peers})) }
 	}
 	s := ann.Add(t, dir, share.AddOptions{})
-	what, options := names.What{Name: s.Name, Publisher: ann.ID()}, share.GetOptions{Dir: bob.Folder, Peers: peers}
+	what := names.What{Name: s.Name, Publisher: ann.ID()}
+	options := share.GetOptions{Dir: bob.Folder, Peers: peers}
 	switch way {
 	case "follow":
 		return func() error { return errorOf(bob.Lib.Follow(ctx, what, target, share.FollowOptions{Peers: peers})) }
@@ -153,7 +158,9 @@ func TestUnfinishedDeviceDoesNotSpoilRecipes(t *testing.T) {
 	old := makeOldVersion()
 	data := insertLine(old, 1000)
 	id, outboard := peertest.HashOf(t, data)
-	origin, partial, complete := startPeer(t), startPeer(t), startPeer(t)
+	origin := startPeer(t)
+	partial := startPeer(t)
+	complete := startPeer(t)
 	for _, p := range []*librarytest.Peer{origin, complete} {
 		p.Add(t, p.Write(t, "film", data), share.AddOptions{})
 	}

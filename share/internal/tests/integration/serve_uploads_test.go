@@ -25,7 +25,8 @@ func TestEndedUploadsAreToldOnce(t *testing.T) {
 	var ended []report.Upload
 	for look := time.NewTicker(10 * time.Millisecond); len(ended) == 0; <-look.C { // until its streams are closed
 		var err error
-		if ended, err = sharer.Lib.EndedUploads(); err != nil || t.Context().Err() != nil {
+		ended, err = sharer.Lib.EndedUploads()
+		if err != nil || t.Context().Err() != nil {
 			t.Fatal(err)
 		}
 	}

@@ -19,7 +19,9 @@ import (
 
 // downloadTyped saves what a text means in a new directory, and returns the notes for the user.
 func downloadTyped(t *testing.T, p *librarytest.Peer, text string, o share.GetOptions) (got share.Got, notes string, err error) {
-	o.Dir, o.NoServe, o.Note = t.TempDir(), true, func(note string) { notes += note + "\n" }
+	o.Dir = t.TempDir()
+	o.NoServe = true
+	o.Note = func(note string) { notes += note + "\n" }
 	got, err = (&share.Peer{Library: p.Lib, Node: p.Node}).Download(t.Context(), text, o)
 	return got, notes, err
 }
@@ -43,7 +45,8 @@ func TestEachFormOfAFileMeansItsContent(t *testing.T) {
 	photos := ann.Add(t, filepath.Join(ann.Write(t, "photos/2026/a 1.jpg", []byte("a")), "../.."), share.AddOptions{})
 	older := ann.Add(t, ann.Write(t, "2025/tax.pdf", []byte("2025")), share.AddOptions{})
 	newer := ann.Add(t, ann.Write(t, "2026/tax.pdf", []byte("2026")), share.AddOptions{})
-	link, inside := ann.Lib.Link(photos), "/2026/a 1.jpg"
+	link := ann.Lib.Link(photos)
+	inside := "/2026/a 1.jpg"
 	for want, texts := range map[string][]string{
 		"a": {
 			"photos" + inside, "ann/photos" + inside, ann.ID().String() + "/photos" + inside, link.String() + inside,
@@ -81,7 +84,8 @@ func TestShortIDOfAListedFolderSurvivesARestart(t *testing.T) {
 	t.Parallel()
 	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
 	hidden := ann.Add(t, filepath.Dir(ann.Write(t, "photos/a.jpg", []byte("a"))), share.AddOptions{Scope: share.Scope{Unlisted: true}})
-	home, peers := node.Config{NoDHT: true, Dir: t.TempDir()}, []peer.AddrInfo{ann.AddrInfo()}
+	home := node.Config{NoDHT: true, Dir: t.TempDir()}
+	peers := []peer.AddrInfo{ann.AddrInfo()}
 	bob, stop := librarytest.Start(t, home)
 	for _, err := range bob.Lib.Entries(t.Context(), names.What{Name: hidden.Name}, share.FindOptions{Peers: peers}) {
 		if err != nil {
@@ -167,7 +171,8 @@ func TestOnlyTheLinkOfAWatchedShareLeadsToItsNewestVersion(t *testing.T) {
 		ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
 		bob, _ := librarytest.Start(t, node.Config{NoDHT: true})
 		ann.Write(t, c.file, []byte("old"))
-		path, options := filepath.Join(ann.Folder, c.shared), share.AddOptions{Watch: c.isWatched, Scope: share.Scope{To: bob.ID()}}
+		path := filepath.Join(ann.Folder, c.shared)
+		options := share.AddOptions{Watch: c.isWatched, Scope: share.Scope{To: bob.ID()}}
 		old := ann.Add(t, path, options)
 		link := linkOnLoopback(ann, old)
 		if got, notes, err := downloadTyped(t, bob, link, share.GetOptions{}); err != nil || got.ID != old.ID || notes != "" {

@@ -108,7 +108,7 @@ func FuzzExpand(f *testing.F) {
 	f.Fuzz(func(t *testing.T, frame []byte) {
 		var d Decoder
 		piece, err := d.Expand(frame)
-		if err == nil && (len(piece) == 0 || len(piece) > PieceMax) || err != nil && !errors.Is(err, ErrInvalid) {
+		if (err == nil && (len(piece) == 0 || len(piece) > PieceMax)) || (err != nil && !errors.Is(err, ErrInvalid)) {
 			t.Errorf("Expand = %d bytes, %v", len(piece), err)
 		}
 		if piece, err := d.Expand(valid); !bytes.Equal(piece, text) {

@@ -15,7 +15,8 @@ import (
 const homeLine Rate = 2_500_000
 
 func TestShrinkCompressesOnlyWhatIsWorthIt(t *testing.T) {
-	text, random := sharetest.Table(PieceMax, "text"), sharetest.Bytes(PieceMax, "random")
+	text := sharetest.Table(PieceMax, "text")
+	random := sharetest.Bytes(PieceMax, "random")
 	for name, test := range map[string]struct {
 		piece  []byte
 		rate   Rate
@@ -97,19 +98,25 @@ func (c simulation) run() (relativeTime float64, used map[level]int) {
 	const pieces, requestsAhead = 1000, 8
 	seconds := func(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 	speeds := map[level]float64{levelNone: 3000e6, levelFast: 140e6, levelStrong: 36e6}
-	sender, gauge := NewSender(nil), &Gauge{SameMachine: c.sameMachine}
+	sender := NewSender(nil)
+	gauge := &Gauge{SameMachine: c.sameMachine}
 	rates := slices.Repeat([]Rate{gauge.Rate()}, requestsAhead)
-	used, total := map[level]int{}, 0.0
+	used = map[level]int{}
+	total := 0.0
 	for i := range pieces {
-		l, size := sender.chooseLevel(rates[i]), float64(PieceMax)
-		if used[l]++; l != levelNone {
+		l := sender.chooseLevel(rates[i])
+		size := float64(PieceMax)
+		used[l]++
+		if l != levelNone {
 			size /= c.ratio
 		}
-		work, saving := PieceMax/speeds[l]*c.slowdown, PieceMax/c.receiver
+		work := PieceMax / speeds[l] * c.slowdown
+		saving := PieceMax / c.receiver
 		took := max(work, size/c.line, saving)
 		sender.recordPiece(PieceMax, int(size), seconds(work), rates[i])
 		gauge.Record(PieceMax, int(size), seconds(min(size/c.line, took-saving)), seconds(saving))
-		rates, total = append(rates, gauge.Rate()), total+took
+		rates = append(rates, gauge.Rate())
+		total += took
 	}
 	return total / (pieces * PieceMax / min(c.line, c.receiver, speeds[levelNone]/c.slowdown)), used
 }
@@ -142,10 +149,12 @@ func TestLevelFollowsTheBottleneck(t *testing.T) {
 
 func TestGaugeDoubtsAFastStart(t *testing.T) {
 	var g Gauge
-	if g.Record(fastSizeMin/2, PieceMax, 0, 0); g.Rate() != RateUnknown {
+	g.Record(fastSizeMin/2, PieceMax, 0, 0)
+	if g.Rate() != RateUnknown {
 		t.Errorf("Rate = %d after some data from a buffer, want it to be unknown", g.Rate())
 	}
-	if g.Record(fastSizeMin/2, PieceMax, time.Millisecond, 0); g.Rate() < fastLevelBelow {
+	g.Record(fastSizeMin/2, PieceMax, time.Millisecond, 0)
+	if g.Rate() < fastLevelBelow {
 		t.Errorf("Rate = %d after more fast data, want a high one", g.Rate())
 	}
 }

@@ -93,7 +93,8 @@ func TestFetchFailsWhenTheLastWriteFails(t *testing.T) {
 	data := sharetest.Bytes(3*content.GroupSize, "last write")
 	id, o := peertest.HashOf(t, data)
 	synctest.Test(t, func(t *testing.T) {
-		writing, broken := make(chan struct{}), make(chan struct{})
+		writing := make(chan struct{})
+		broken := make(chan struct{})
 		sink := &peertest.Memory{OnWrite: func(index int64) error {
 			switch index {
 			case 0:

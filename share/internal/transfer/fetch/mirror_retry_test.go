@@ -128,7 +128,8 @@ func TestMirrorIsRetried(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				asked := 0
 				m := pipedMirror(t, id, func(w http.ResponseWriter, r *http.Request) {
-					if asked++; asked > 1 && asked <= 1+tt.times {
+					asked++
+					if asked > 1 && asked <= 1+tt.times {
 						tt.fails(w, r)
 						return
 					}
@@ -138,7 +139,7 @@ func TestMirrorIsRetried(t *testing.T) {
 				if err != nil || took < tt.min || took > tt.max {
 					t.Errorf("it took %s: %v, want %s to %s", took, err, tt.min, tt.max)
 				}
-				if text := strings.Join(notes, "\n"); !strings.Contains(text, tt.note) || tt.note == "" && text != "" {
+				if text := strings.Join(notes, "\n"); !strings.Contains(text, tt.note) || (tt.note == "" && text != "") {
 					t.Errorf("notes are %q, want %q", text, tt.note)
 				}
 			})
@@ -171,7 +172,7 @@ func TestMirrorPermanentFailures(t *testing.T) {
 				w.WriteHeader(tt.code)
 			})
 			took, _, err := fetchBeside(t, m, data)
-			if err == nil || errors.Is(err, report.ErrCorrupt) || took > tt.max || asked > tt.asked || tt.max == 0 && asked != 1 {
+			if err == nil || errors.Is(err, report.ErrCorrupt) || took > tt.max || asked > tt.asked || (tt.max == 0 && asked != 1) {
 				t.Errorf("%d, Retry-After %q: %v after %s and %d requests, want at most %s and %d", tt.code, tt.after, err, took, asked, tt.max, tt.asked)
 			}
 		})
@@ -185,7 +186,8 @@ func TestOtherSourcesDeliverWhileMirrorIsPaused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		asked := 0
 		m := pipedMirror(t, id, func(w http.ResponseWriter, r *http.Request) {
-			if asked++; asked > 1 {
+			asked++
+			if asked > 1 {
 				w.Header().Set("Retry-After", "300")
 				w.WriteHeader(http.StatusServiceUnavailable)
 				return
@@ -195,7 +197,8 @@ func TestOtherSourcesDeliverWhileMirrorIsPaused(t *testing.T) {
 		if err := m.ProbeSize(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		sink, begun := &peertest.Memory{}, time.Now()
+		sink := &peertest.Memory{}
+		begun := time.Now()
 		c := SourceSetOf(id, m, &madeSource{id: "peer", data: data, outboard: o})
 		if _, err := newFetch(id, c, sink).Run(t.Context()); err != nil || !bytes.Equal(sink.Data, data) {
 			t.Fatal(err)
@@ -303,9 +306,11 @@ func TestMirrorWhoseFileChanges(t *testing.T) {
 	data := sharetest.Bytes(6*content.GroupSize, "changes")
 	id, _ := peertest.HashOf(t, data)
 	synctest.Test(t, func(t *testing.T) {
-		asked, now := 0, data
+		asked := 0
+		now := data
 		m := pipedMirror(t, id, func(w http.ResponseWriter, r *http.Request) {
-			if asked++; asked == 2 {
+			asked++
+			if asked == 2 {
 				now = sharetest.Bytes(len(data), "a new version")
 			}
 			w.Header().Set("ETag", fmt.Sprintf("\"%x\"", now[:8]))

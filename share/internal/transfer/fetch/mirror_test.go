@@ -83,7 +83,8 @@ func TestFetchFromAMirrorWithAPeersTree(t *testing.T) {
 		peertest.HonestMirror(data)(w, r)
 	})
 	m := openedMirror(t, s.URL, id)
-	c, sink := SourceSetOf(id, m, treeSource{&madeSource{id: "peer", data: data, outboard: o}}), &peertest.Memory{}
+	c := SourceSetOf(id, m, treeSource{&madeSource{id: "peer", data: data, outboard: o}})
+	sink := &peertest.Memory{}
 	c.mirrors = []*mirror{m}
 	if _, err := newFetch(id, c, sink).Run(t.Context()); err != nil {
 		t.Fatal(err)
@@ -285,7 +286,8 @@ func TestMirrorsThatLie(t *testing.T) {
 			if tt.reason == webfile.ErrStalled.Error() {
 				m.Stall = 300 * time.Millisecond * patience.Factor
 			}
-			c, sink := SourceSetOf(id, m, treeSource{&madeSource{id: "peer", data: data, outboard: o}}), &peertest.Memory{}
+			c := SourceSetOf(id, m, treeSource{&madeSource{id: "peer", data: data, outboard: o}})
+			sink := &peertest.Memory{}
 			c.mirrors = []*mirror{m}
 			var notes []string
 			c.Meter.Notes = func(line string) { notes = append(notes, line) }
@@ -294,10 +296,11 @@ func TestMirrorsThatLie(t *testing.T) {
 			if want := []string{s.URL}; tt.liar != slices.Equal(mirrors, want) || len(peers) != 0 {
 				t.Errorf("corrupt are the mirrors %q and the peers %v", mirrors, peers)
 			}
-			if tt.liar != errors.Is(err, report.ErrCorrupt) || !tt.liar && !errors.Is(err, report.ErrUnreachable) || !strings.Contains(err.Error(), s.URL) {
+			if tt.liar != errors.Is(err, report.ErrCorrupt) || (!tt.liar && !errors.Is(err, report.ErrUnreachable)) || !strings.Contains(err.Error(), s.URL) {
 				t.Errorf("run = %v, want that it names the mirror", err)
 			}
-			if notes = slices.DeleteFunc(notes, func(n string) bool { return strings.Contains(n, "next attempt in") }); len(notes) != 1 || !strings.Contains(notes[0], tt.reason) || !strings.Contains(notes[0], s.URL) {
+			notes = slices.DeleteFunc(notes, func(n string) bool { return strings.Contains(n, "next attempt in") })
+			if len(notes) != 1 || !strings.Contains(notes[0], tt.reason) || !strings.Contains(notes[0], s.URL) {
 				t.Errorf("notes are %q, want one with %q", notes, tt.reason)
 			}
 			if n := asked.Load(); n != want {

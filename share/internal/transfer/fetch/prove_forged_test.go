@@ -28,7 +28,8 @@ func TestEachLevelOfALargeOutboardIsVerified(t *testing.T) {
 	const size = 64<<30 + 1
 	o, other := content.NewOutboard(size), content.NewOutboard(size)
 	other.Set(0, content.CV{1})
-	id, segments := o.ID(), content.EncodeCVs(o.Segments())
+	id := o.ID()
+	segments := content.EncodeCVs(o.Segments())
 	for name, c := range map[string]struct {
 		id     content.ID
 		groups *content.Outboard
@@ -38,7 +39,8 @@ func TestEachLevelOfALargeOutboardIsVerified(t *testing.T) {
 		"both levels of another file": {sharetest.NumberID(1), o, report.ErrCorrupt},
 		"the groups of another file":  {id, other, report.ErrCorrupt},
 	} {
-		f, s := &Fetch{ID: c.id}, &twoLevelSource{segments: segments, groups: c.groups.Bytes()}
+		f := &Fetch{ID: c.id}
+		s := &twoLevelSource{segments: segments, groups: c.groups.Bytes()}
 		if _, err := f.FetchOutboard(t.Context(), s, size); !errors.Is(err, c.want) {
 			t.Errorf("%s: FetchOutboard = %v, want %v", name, err, c.want)
 		}

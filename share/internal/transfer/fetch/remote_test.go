@@ -94,7 +94,8 @@ type cutStream struct {
 }
 
 func (c *cutStream) Write(p []byte) (int, error) {
-	if c.left -= len(p); c.left < 0 {
+	c.left -= len(p)
+	if c.left < 0 {
 		c.Stream.Write(p[:len(p)/2]) // in the middle of a frame
 		return 0, io.ErrClosedPipe
 	}
@@ -233,7 +234,8 @@ func TestSourceIsLostWithItsLastLane(t *testing.T) {
 	data := sharetest.Bytes(32<<20, "lost")
 	b := &peertest.BulkServer{Liar: peertest.NewLiar(t, data, peertest.NoLie)}
 	cut := func(s node.Stream) error { return b.Answer(&cutStream{s, 5 << 20}) }
-	b.Stream, b.Bulk = cut, cut
+	b.Stream = cut
+	b.Bulk = cut
 	r := openWide(t, peertest.StartBulk(t, b), b.ID)
 	var err error
 	for range 8 {

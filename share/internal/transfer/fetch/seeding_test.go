@@ -31,7 +31,8 @@ func TestSavedFileIsReadUntilItIsLost(t *testing.T) {
 		}, true},
 	} {
 		var all Transfers
-		s, path := all.BeginSeeding(ForCopy, nil, ""), sharetest.WriteFile(t, t.TempDir(), "file", "data")
+		s := all.BeginSeeding(ForCopy, nil, "")
+		path := sharetest.WriteFile(t, t.TempDir(), "file", "data")
 		s.Add(SavedFile{ID: id, Size: 4, Dir: filepath.Dir(path), Name: "file"})
 		open := all.Find(id)
 		if err := c.change(s, path); err != nil {
@@ -48,8 +49,11 @@ func TestReadWaitsForARename(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var all Transfers
-		s, id, dir := all.BeginSeeding(ForCopy, nil, ""), content.Root([]byte("data")), t.TempDir()
-		from, read := sharetest.WriteFile(t, dir, "staged", "data"), make(chan error, 1)
+		s := all.BeginSeeding(ForCopy, nil, "")
+		id := content.Root([]byte("data"))
+		dir := t.TempDir()
+		from := sharetest.WriteFile(t, dir, "staged", "data")
+		read := make(chan error, 1)
 		s.Add(SavedFile{ID: id, Size: 4, Dir: dir, Name: "staged"})
 		err := s.MoveFile(id, from, dir, "placed", func() error {
 			err := os.Rename(from, filepath.Join(dir, "placed"))

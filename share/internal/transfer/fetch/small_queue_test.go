@@ -63,7 +63,9 @@ func TestSmallQueueReassignsFailedFiles(t *testing.T) {
 
 func TestSmallQueueReassignsPendingFilesAtTheEnd(t *testing.T) {
 	made := files(40)
-	slow, fast, third := &madeSource{id: "slow"}, &madeSource{id: "fast"}, &madeSource{id: "third"}
+	slow := &madeSource{id: "slow"}
+	fast := &madeSource{id: "fast"}
+	third := &madeSource{id: "third"}
 	q := queueOf(true, made...)
 	q.assignFiles(slow, 40, true)
 	if got := q.assignFiles(fast, 10, false); len(got) > 0 {
@@ -115,7 +117,8 @@ func TestSmallQueueEndsWhateverTheSourcesDo(t *testing.T) {
 				for _, f := range owes[silent] {
 					q.requeueFailed(f)
 				}
-				sources, silent = sources[1:], nil
+				sources = sources[1:]
+				silent = nil
 			}
 			s := sources[rng.IntN(len(sources))]
 			owes[s] = append(owes[s], q.assignFiles(s, 1+rng.IntN(8), len(owes[s]) == 0)...)

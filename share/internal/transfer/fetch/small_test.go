@@ -182,7 +182,8 @@ func (s *latePipeline) requestSmallFiles(_ context.Context, files []*SmallFile, 
 		}
 		s.late = func() { answer(f, s.contents[f.Entry.ID], nil) }
 	}
-	if s.asked += len(files); s.asked == len(s.contents) {
+	s.asked += len(files)
+	if s.asked == len(s.contents) {
 		s.late()
 	}
 	return func() { s.cancelled++ }

@@ -10,7 +10,10 @@ import (
 // A progress report that blocks must delay only its own download, not other callers of the SourceSet.
 func TestCrowdDoesNotWaitForReports(t *testing.T) {
 	c := SourceSetOf(content.ID{})
-	reports, read, joined, seen := make(chan struct{}), make(chan struct{}), make(chan struct{}), make(chan struct{})
+	reports := make(chan struct{})
+	read := make(chan struct{})
+	joined := make(chan struct{})
+	seen := make(chan struct{})
 	go c.Meter.Exclusive(func() {
 		close(reports)
 		<-read

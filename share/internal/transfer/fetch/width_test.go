@@ -40,7 +40,8 @@ func (l *lossyLine) step(ours int) (came, waits float64) {
 	for _, s := range l.conns {
 		sum += s.window
 	}
-	loss, part := l.loss, 1.0
+	loss := l.loss
+	part := 1.0
 	if l.room > 0 && sum > l.room {
 		part = l.room / sum
 		waits = min(1, (sum-l.room)/max(l.queue, 1))
@@ -54,7 +55,8 @@ func (l *lossyLine) step(ours int) (came, waits float64) {
 		}
 		switch {
 		case l.chance.Float64() < 1-math.Pow(1-loss, s.window):
-			s.window, s.lost = max(2, s.window/2), true
+			s.window = max(2, s.window/2)
+			s.lost = true
 		case s.lost:
 			s.window++
 		default:
@@ -68,7 +70,8 @@ func (l *lossyLine) step(ours int) (came, waits float64) {
 func lanesOver(l *lossyLine, w widthTuner, looks int) (lanes []int, came float64) {
 	at := w.lanes
 	for range looks {
-		sum, waits := 0.0, 0.0
+		sum := 0.0
+		waits := 0.0
 		for range lookRTTs {
 			c, q := l.step(at)
 			sum += c
@@ -135,7 +138,8 @@ func TestLanesAreRemovedWhereTheLineIsFull(t *testing.T) {
 // The peer refuses a fifth connection in this test.
 func TestLanesAreRarelyTriedWherePeerRefuses(t *testing.T) {
 	w := newWidth(BulkLanes)
-	at, refused := BulkLanes, 0
+	at := BulkLanes
+	refused := 0
 	for range 500 {
 		n := w.chooseConnCount(measurement{rate: 1e6 * float64(at), lanes: at})
 		if n > 4 {
@@ -161,7 +165,8 @@ func TestEndOfCompressionDoesNotLookLikeStartingConnections(t *testing.T) {
 		w := widthTuner{least: 2, most: lanesMax, lanes: 2}
 		w.chooseConnCount(measurement{rate: 20e6, saved: 60e6, lanes: 2})
 		g := test.second
-		if g.lanes = w.chooseConnCount(g); g.lanes != test.wantLanes {
+		g.lanes = w.chooseConnCount(g)
+		if g.lanes != test.wantLanes {
 			t.Errorf("%s: %d connections, want %d", name, g.lanes, test.wantLanes)
 		} else if g.lanes > 2 {
 			for range trialLooks + 1 {
@@ -223,10 +228,12 @@ func TestANewLaneGetsRequestsBesideABusyOne(t *testing.T) {
 
 func TestLanesAreAddedForMoreSmallFilesUntilThePeerRefuses(t *testing.T) {
 	w := widthTuner{least: 1, most: lanesMax, lanes: 1}
-	lanes, refused := 1, 0
+	lanes := 1
+	refused := 0
 	for range 10 {
 		wanted := w.chooseConnCount(measurement{rate: 1e6, lanes: lanes, congested: true, lacksRequests: true})
-		if lanes = min(wanted, 4); wanted > lanes {
+		lanes = min(wanted, 4)
+		if wanted > lanes {
 			refused++
 		}
 	}

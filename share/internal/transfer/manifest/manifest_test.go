@@ -123,7 +123,8 @@ func sealed(t *testing.T, change func(map[string]any)) node.Envelope {
 		t.Fatal(err)
 	}
 	change(fields)
-	if body, err = json.Marshal(fields); err != nil {
+	body, err = json.Marshal(fields)
+	if err != nil {
 		t.Fatal(err)
 	}
 	e, err := node.Seal(sharetest.Key(t, 7), node.KindManifest, body)

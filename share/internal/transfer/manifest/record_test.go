@@ -151,7 +151,9 @@ func TestTheHighestSeqIsSelected(t *testing.T) {
 		}
 		return e.Encode()
 	}
-	one, two, other := value(1, "a"), value(2, "b"), value(2, "c")
+	one := value(1, "a")
+	two := value(2, "b")
+	other := value(2, "c")
 	top := 0
 	if bytes.Compare(other, two) > 0 {
 		top = 1

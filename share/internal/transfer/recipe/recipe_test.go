@@ -16,7 +16,8 @@ import (
 
 // makeVectorData returns the test data that protocols-recipes.md describes.
 func makeVectorData(length int) []byte {
-	data, x := make([]byte, length), uint32(1)
+	data := make([]byte, length)
+	x := uint32(1)
 	for i := range data {
 		x = x*1664525 + 1013904223
 		data[i] = byte(x >> 24)
@@ -57,7 +58,8 @@ func TestVectors(t *testing.T) {
 	}
 	addRecipe("zeros", make([]byte, 40_000))
 	addRequest := func(list *[]frameVector, about string, q wire.RecipeRequest) {
-		q.ID, q.Size = sharetest.NumberID(1), 300_000
+		q.ID = sharetest.NumberID(1)
+		q.Size = 300_000
 		frame := q.Append(nil, 7)
 		if _, err := wire.DecodeRecipeRequest(wire.FrameType(frame[0]), frame[wire.HeaderLen:]); (err == nil) != (list == &v.Requests) {
 			t.Errorf("decoding a request with %s: %v", about, err)
@@ -84,7 +86,8 @@ func TestInsertionChangesFewChunks(t *testing.T) {
 
 func TestFullIndexHasChunksFromAllParts(t *testing.T) {
 	data := sharetest.Bytes(8<<20, "disk")
-	index, at := make(chunkIndex, 100), int64(0)
+	index := make(chunkIndex, 100)
+	at := int64(0)
 	for _, c := range cutIntoChunks(data) {
 		index.add(c, at)
 		at += int64(c.length())

@@ -160,12 +160,14 @@ func (n *network) upload(from *machine) {
 		part := budget / float64(len(from.queues))
 		for i, q := range from.queues {
 			u := q[0]
-			if n.isFrozen(u.to) || u.isCancelled && u.left == float64(n.groupBytes) {
+			if n.isFrozen(u.to) || (u.isCancelled && u.left == float64(n.groupBytes)) {
 				from.queues[i] = q[1:]
 				continue
 			}
 			bytes := min(part, u.left)
-			u.left, budget, from.sent = u.left-bytes, budget-bytes, from.sent+bytes
+			u.left -= bytes
+			budget -= bytes
+			from.sent += bytes
 			if u.left == 0 {
 				from.queues[i] = q[1:]
 				u.arrive()

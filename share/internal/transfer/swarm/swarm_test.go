@@ -35,7 +35,9 @@ func TestOnlyPeersOfOneSwarmMeet(t *testing.T) {
 
 func TestPeerWithoutAccessIsNoHolder(t *testing.T) {
 	var d Dispatcher
-	ann, removed, finished := d.Join("", "ann", ""), d.Join("", "removed", ""), d.Join("", "finished", "")
+	ann := d.Join("", "ann", "")
+	removed := d.Join("", "removed", "")
+	finished := d.Join("", "finished", "")
 	ann.Advise(0)
 	removed.Leave(0, false)
 	finished.Leave(0, true)
@@ -50,7 +52,9 @@ func TestPeerWithoutAccessIsNoHolder(t *testing.T) {
 
 func TestHolderOnTheSameNetworkIsPreferred(t *testing.T) {
 	var d Dispatcher
-	ann, far, near := d.Join("", "ann", ""), d.Join("", "far", ""), d.Join("", "near", "")
+	ann := d.Join("", "ann", "")
+	far := d.Join("", "far", "")
+	near := d.Join("", "near", "")
 	ann.Advise(0)
 	ann.Record(wire.SwarmMessage{Kind: wire.SwarmFar, Holder: wire.TheSource, Count: 100}, 0)
 	ann.Record(wire.SwarmMessage{Kind: wire.SwarmFar, Holder: far.device.number, Count: 100}, 0)

@@ -331,7 +331,8 @@ func TestReadLineLimits(t *testing.T) {
 			var err error
 			for {
 				var line []byte
-				if line, err = ReadLine(r); err != nil {
+				line, err = ReadLine(r)
+				if err != nil {
 					break
 				}
 				got = append(got, string(line))
@@ -339,7 +340,7 @@ func TestReadLineLimits(t *testing.T) {
 			if !cmp.Equal(got, tt.want) {
 				t.Errorf("%s: read %d lines, want %d", tt.what, len(got), len(tt.want))
 			}
-			if tt.err != nil && err != tt.err || tt.err == nil && errors.Is(err, io.EOF) {
+			if (tt.err != nil && err != tt.err) || (tt.err == nil && errors.Is(err, io.EOF)) {
 				t.Errorf("%s: ended with %v, want %v", tt.what, err, tt.err)
 			}
 		}

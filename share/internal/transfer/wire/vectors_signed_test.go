@@ -177,7 +177,11 @@ func TestVectorsOfManifests(t *testing.T) {
 		}
 		return vector{changed, signed(t, node.KindManifest, changed), why}
 	}
-	dir := func(m *report.Manifest) { m.Kind, m.Media, m.Attrs = names.KindDir, "", m.ID }
+	dir := func(m *report.Manifest) {
+		m.Kind = names.KindDir
+		m.Media = ""
+		m.Attrs = m.ID
+	}
 	vectors := struct {
 		About string    `json:"about"`
 		Now   time.Time `json:"now"`

@@ -24,7 +24,9 @@ func TestVectorsOfDHTValues(t *testing.T) {
 		Value string `json:"value"`
 		Why   string `json:"why"`
 	}
-	key, now, m := sharetest.Key(t, 7), vectorsNow, vectorsManifest(t)
+	key := sharetest.Key(t, 7)
+	m := vectorsManifest(t)
+	now := vectorsNow
 	other := m
 	other.Name = "talk.mp3"
 	withdrawal, err := manifest.Withdraw(m, key, now)
@@ -62,7 +64,7 @@ func TestVectorsOfDHTValues(t *testing.T) {
 	sharetest.Vectors(t, "dht-values.json", vectors)
 	for i, v := range vectors.Good {
 		w, err := manifest.OpenRecord(m.Publisher, m.Name.Digest(), []byte(v.Value), now)
-		if err != nil || w.Manifest.Seq != v.Seq || w.Withdrawn != v.Withdrawn || i > 0 && v.Seq <= vectors.Good[i-1].Seq {
+		if err != nil || w.Manifest.Seq != v.Seq || w.Withdrawn != v.Withdrawn || (i > 0 && v.Seq <= vectors.Good[i-1].Seq) {
 			t.Errorf("%s: seq %d, withdrawn %v, %v", v.Value, w.Manifest.Seq, w.Withdrawn, err)
 		}
 	}

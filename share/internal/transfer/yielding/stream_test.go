@@ -27,7 +27,9 @@ func (sink) SetWriteDeadline(time.Time) error { return nil }
 func TestSilentReceiverHoldsUpOnlyItsOwnStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var paths Paths
-		silent, honest, old := paths.Wrap(sink{to: "a"}), paths.Wrap(sink{to: "b"}), paths.Wrap(sink{to: "c"})
+		silent := paths.Wrap(sink{to: "a"})
+		honest := paths.Wrap(sink{to: "b"})
+		old := paths.Wrap(sink{to: "c"})
 		for _, s := range []*Stream{silent, honest} {
 			s.Confirm(wire.Confirmation{})
 			s.SetWriteDeadline(time.Now().Add(time.Minute))
@@ -52,7 +54,8 @@ func TestSilentReceiverHoldsUpOnlyItsOwnStream(t *testing.T) {
 }
 
 func TestFalseDelaysKeepTheWindowWithinItsBounds(t *testing.T) {
-	random, now := rand.New(rand.NewPCG(1, 1)), time.Unix(1e9, 0)
+	random := rand.New(rand.NewPCG(1, 1))
+	now := time.Unix(1e9, 0)
 	w := NewWindow(now, false)
 	for range 10_000 {
 		sent := now

@@ -46,7 +46,8 @@ func (m *housemate) adapt(l *link) {
 	case l.now.Before(m.calmUntil):
 	case queue > m.queueMax:
 		m.size *= 0.7
-		m.step, m.calmUntil = m.size*3/7/float64(8*time.Second/tick), l.now.Add(2*(l.trip+queue))
+		m.step = m.size * 3 / 7 / float64(8*time.Second/tick)
+		m.calmUntil = l.now.Add(2 * (l.trip + queue))
 	case m.step == 0:
 		m.size += m.size * 0.7 * float64(tick) / float64(max(l.trip+queue, 10*tick))
 	default:
@@ -75,13 +76,15 @@ func (l *link) run(d time.Duration) (used float64, queue time.Duration) {
 	var queues []time.Duration
 	random := rand.New(rand.NewPCG(1, 1))
 	for range d / tick {
-		if l.now = l.now.Add(tick); l.free.Before(l.now) {
+		l.now = l.now.Add(tick)
+		if l.free.Before(l.now) {
 			l.free = l.now
 		}
 		for _, f := range l.flows {
 			for ; len(f.underWay) > 0 && !f.underWay[0].Confirmed.After(l.now); f.underWay = f.underWay[1:] {
 				if s := f.underWay[0]; f.window != nil {
-					s.Confirmed, s.OneWay = l.now, l.now.Sub(s.Sent)+time.Hour
+					s.Confirmed = l.now
+					s.OneWay = l.now.Sub(s.Sent) + time.Hour
 					f.window.Record(s)
 					used += packetSize / l.rate / d.Seconds()
 				}

@@ -89,7 +89,8 @@ func TestDeletionOutlivesItsVersion(t *testing.T) {
 	editText(ann, "deleted", "", 1)
 	editText(ann, "edited", "", 1)
 	editText(phone, "edited", "d", 0)
-	if ann.ForgetDeletions(1 << 62); ann.Len() != 1 {
+	ann.ForgetDeletions(1 << 62)
+	if ann.Len() != 1 {
 		t.Errorf("%d versions are left, want 1", ann.Len())
 	}
 	if files := meetAll(t, ann, phone); !slices.Equal(files, []names.Path{"edited", "kept"}) {

@@ -9,7 +9,8 @@ import (
 )
 
 func TestDeletionsAreLimitedByAgeAndNumber(t *testing.T) {
-	x, now := New(1), time.Now()
+	x := New(1)
+	now := time.Now()
 	for i := range deletionsMax + 10 {
 		x.Enter(names.Path(fmt.Sprint(i)), Version{Time: now.UnixNano() + int64(i)})
 	}
@@ -17,7 +18,8 @@ func TestDeletionsAreLimitedByAgeAndNumber(t *testing.T) {
 		later time.Duration
 		left  int
 	}{{time.Hour, deletionsMax + 10}, {2 * surplusFor, deletionsMax}, {2 * deletionsFor, 0}} {
-		if x.ForgetOldDeletions(now.Add(c.later)); x.Len() != c.left || c.left == deletionsMax && x.Get("9") != (Version{}) {
+		x.ForgetOldDeletions(now.Add(c.later))
+		if x.Len() != c.left || (c.left == deletionsMax && x.Get("9") != (Version{})) {
 			t.Errorf("after %v, %d deletions are left, want the newest %d", c.later, x.Len(), c.left)
 		}
 	}

@@ -11,7 +11,8 @@ import (
 func TestRefreshLosesWhateverTheClocksSay(t *testing.T) {
 	const p = ".git/worktrees/w/index"
 	edit := func(x *Index, text string, v Version) {
-		v.ID, v.Was = content.Root([]byte(text)), x.Get(p).ID
+		v.ID = content.Root([]byte(text))
+		v.Was = x.Get(p).ID
 		x.Edit(p, v)
 	}
 	ann, bob, nas := New(1), New(2), New(3)
@@ -22,7 +23,8 @@ func TestRefreshLosesWhateverTheClocksSay(t *testing.T) {
 	edit(ann, "second, refreshed", Version{Staged: 2, Time: 1, Since: ann.Get(p).Origin()})
 	edit(bob, "first, refreshed", Version{Staged: 1, Time: 9, Since: first})
 	edit(nas, "first, refreshed elsewhere", Version{Staged: 1, Time: 9, Since: first})
-	if meetAll(t, ann, bob, nas); nas.Get(p).Staged != 2 || len(nas.Copies()) > 0 {
+	meetAll(t, ann, bob, nas)
+	if nas.Get(p).Staged != 2 || len(nas.Copies()) > 0 {
 		t.Errorf("the index stages %d, with the copies %q; want 2 and none", nas.Get(p).Staged, nas.Copies())
 	}
 }
@@ -31,11 +33,13 @@ func TestRefreshLosesWhateverTheClocksSay(t *testing.T) {
 func TestDevicesAgreeAboutGitWithAnEarlierVersion(t *testing.T) {
 	const p = "repo/.git/index"
 	for seed := range uint64(200) {
-		r, all := rand.New(rand.NewPCG(seed, 8)), []*Index{New(1), New(2), New(3)}
+		r := rand.New(rand.NewPCG(seed, 8))
+		all := []*Index{New(1), New(2), New(3)}
 		earlier := all[0]
 		earlier.Changed = func(p names.Path, _ Version) {
 			if v := earlier.Get(p); v != (Version{}) {
-				v.Staged, v.Since = 0, Stamp{}
+				v.Staged = 0
+				v.Since = Stamp{}
 				earlier.versions.Set(p, v)
 			}
 		}
@@ -48,7 +52,9 @@ func TestDevicesAgreeAboutGitWithAnEarlierVersion(t *testing.T) {
 				learnFrom(x, all[r.IntN(len(all))])
 				continue
 			case k < 6 && was.Staged != 0:
-				v.Staged, v.Since, v.Time = was.Staged, was.Origin(), was.Time
+				v.Staged = was.Staged
+				v.Since = was.Origin()
+				v.Time = was.Time
 			case k == 6:
 				v = Version{Was: was.ID}
 			}

@@ -42,10 +42,12 @@ func changeAtRandom(r *rand.Rand, x, other *Index) {
 
 func TestLookupsAgreeWithAWalkOverAllVersions(t *testing.T) {
 	for seed := range uint64(3) {
-		r, all := rand.New(rand.NewPCG(seed, 9)), []*Index{New(1), New(2), New(3)}
+		r := rand.New(rand.NewPCG(seed, 9))
+		all := []*Index{New(1), New(2), New(3)}
 		for step := range 2000 {
 			x, other := all[r.IntN(3)], all[r.IntN(3)]
-			if changeAtRandom(r, x, other); r.IntN(10) > 0 {
+			changeAtRandom(r, x, other)
+			if r.IntN(10) > 0 {
 				continue
 			}
 			x.RestoreParents()
@@ -57,8 +59,11 @@ func TestLookupsAgreeWithAWalkOverAllVersions(t *testing.T) {
 }
 
 func compareLookups(x, asker *Index) error {
-	news, dirs := x.NewsFor(asker.Known, asker.Digest), map[names.Path]bool{"1": true, "1/2": true, "3/0": true}
-	unknown, below, counts := map[names.Path]Version{}, map[names.Path]Version{}, map[copyKind]int{}
+	news := x.NewsFor(asker.Known, asker.Digest)
+	dirs := map[names.Path]bool{"1": true, "1/2": true, "3/0": true}
+	unknown := map[names.Path]Version{}
+	below := map[names.Path]Version{}
+	counts := map[copyKind]int{}
 	var givenUp []names.Path
 	for p, v := range x.All() {
 		if dir := Parent(p); !v.ID.IsZero() && dir != "." && x.Get(dir).ID != Dir {
@@ -77,7 +82,8 @@ func compareLookups(x, asker *Index) error {
 			givenUp = append(givenUp, p)
 		}
 	}
-	switch slices.Sort(givenUp); {
+	slices.Sort(givenUp)
+	switch {
 	case !maps.Equal(maps.Collect(news.Versions.All()), unknown):
 		return fmt.Errorf("the news have %d versions, want %d", news.Versions.Len(), len(unknown))
 	case !maps.Equal(maps.Collect(x.BelowAny(dirs)), below):
@@ -99,7 +105,8 @@ func TestEachConflictCostsTheSame(t *testing.T) {
 				editText(ann, names.Path(fmt.Sprint(i)), "emptied", 0)
 				editText(bob, names.Path(fmt.Sprint(i)), fmt.Sprint(i), 1)
 			}
-			if learnFrom(ann, bob); len(ann.Copies()) != files {
+			learnFrom(ann, bob)
+			if len(ann.Copies()) != files {
 				t.Errorf("%d conflicts have %d copies", files, len(ann.Copies()))
 			}
 		}) / float64(files)

@@ -7,7 +7,8 @@ import (
 
 // All three devices keep changing while one of them gets the news of another one in parts.
 func TestPartsAddUpToTheNewsOfTheLastMoment(t *testing.T) {
-	r, all := rand.New(rand.NewPCG(4, 9)), []*Index{New(1), New(2), New(3)}
+	r := rand.New(rand.NewPCG(4, 9))
+	all := []*Index{New(1), New(2), New(3)}
 	x, sender := all[0], all[1]
 	var parts Parts
 	long := 0

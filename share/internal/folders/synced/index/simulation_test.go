@@ -21,12 +21,15 @@ import (
 //  3. more exchanges change nothing, and
 //  4. no file has come back that was deleted while all agreed.
 func TestRandomHistories(t *testing.T) {
-	seeds, steps := 6, 2000
+	seeds := 6
+	steps := 2000
 	switch os.Getenv("TESTS") {
 	case "long":
-		seeds, steps = 4, 10_000
+		seeds = 4
+		steps = 10_000
 	case "soak":
-		seeds, steps = 200, 10_000
+		seeds = 200
+		steps = 10_000
 	}
 	for seed := range uint64(seeds) {
 		w := &world{Rand: rand.New(rand.NewPCG(seed, 7)), alive: map[content.ID]bool{}, dead: map[content.ID]bool{}}
@@ -60,12 +63,18 @@ func sortPaths[V any](m map[names.Path]V) []names.Path { return slices.Sorted(ma
 func pickOne[T any](w *world, list []T) T { return list[w.IntN(len(list))] }
 
 func (d *device) clone() *device {
-	c, x := *d, New(d.Run)
-	x.Known, x.Forgot = maps.Clone(d.Known), maps.Clone(d.Forgot)
+	c := *d
+	x := New(d.Run)
+	x.Known = maps.Clone(d.Known)
+	x.Forgot = maps.Clone(d.Forgot)
 	for p, v := range d.All() {
 		x.Put(p, v)
 	}
-	c.Index, c.disk, c.here, c.times, c.old = x, maps.Clone(d.disk), maps.Clone(d.here), maps.Clone(d.times), maps.Clone(d.old)
+	c.Index = x
+	c.disk = maps.Clone(d.disk)
+	c.here = maps.Clone(d.here)
+	c.times = maps.Clone(d.times)
+	c.old = maps.Clone(d.old)
 	return &c
 }
 
@@ -161,7 +170,7 @@ func (w *world) actAsPerson(d *device) {
 	}
 	switch id, k := d.disk[p], w.IntN(12); {
 	case id == Dir && k < 9:
-	case id == Dir || !id.IsZero() && k >= 6 && k < 8:
+	case id == Dir || (!id.IsZero() && k >= 6 && k < 8):
 		for q, gone := range d.disk {
 			if q == p || strings.HasPrefix(string(q), string(p)+"/") {
 				delete(w.alive, gone)
@@ -174,7 +183,8 @@ func (w *world) actAsPerson(d *device) {
 			w.alive[id] = true
 		}
 	case k < 10:
-		if delete(d.disk, p); !w.saveFile(d, to, id) {
+		delete(d.disk, p)
+		if !w.saveFile(d, to, id) {
 			d.disk[p] = id
 		}
 	case k == 10:
@@ -200,7 +210,8 @@ func (w *world) saveFile(d *device, p names.Path, id content.ID) bool {
 		delete(w.alive, d.disk[p])
 	}
 	delete(w.dead, id)
-	d.disk[p], d.times[p] = id, w.now+d.clockError
+	d.disk[p] = id
+	d.times[p] = w.now + d.clockError
 	return true
 }
 
@@ -225,13 +236,17 @@ func (d *device) applyIndex(sources []*device, changes int) (missing []names.Pat
 		}
 	}
 	replace := func(p names.Path, v Version) {
-		if changes--; changes < 0 || d.disk[p] != d.here[p] { // the next scan finds a person's change
+		changes--
+		if changes < 0 || d.disk[p] != d.here[p] { // the next scan finds a person's change
 			return
 		}
 		if IsFile(d.disk[p]) {
 			d.old[d.disk[p]] = true
 		}
-		if d.disk[p], d.here[p], d.times[p] = v.ID, v.ID, v.Time; v.ID.IsZero() {
+		d.disk[p] = v.ID
+		d.here[p] = v.ID
+		d.times[p] = v.Time
+		if v.ID.IsZero() {
 			delete(d.disk, p)
 			delete(d.here, p)
 		}
@@ -245,7 +260,7 @@ func (d *device) applyIndex(sources []*device, changes int) (missing []names.Pat
 	}
 	for _, p := range sortPaths(maps.Collect(d.All())) {
 		switch v := d.Get(p); {
-		case v.ID.IsZero() || v.ID == d.disk[p] || d.disk[p] == Dir || Parent(p) != "." && d.disk[Parent(p)] != Dir:
+		case v.ID.IsZero() || v.ID == d.disk[p] || d.disk[p] == Dir || (Parent(p) != "." && d.disk[Parent(p)] != Dir):
 		case available[v.ID] || d.old[v.ID]:
 			replace(p, v)
 		default:

@@ -32,7 +32,8 @@ func TestChangeVisitsFewFiles(t *testing.T) {
 		"a renamed directory": func(try int) tree {
 			changes := tree{}
 			for i := 400 + 20*try; i < 420+20*try; i++ {
-				changes[fmt.Sprintf("%d/%d", i/20, i)], changes[fmt.Sprintf("renamed %d/%d", try, i)] = "", fmt.Sprint("file ", i)
+				changes[fmt.Sprintf("%d/%d", i/20, i)] = ""
+				changes[fmt.Sprintf("renamed %d/%d", try, i)] = fmt.Sprint("file ", i)
 			}
 			ann.rename(fmt.Sprint(20+try), fmt.Sprint("renamed ", try))
 			return changes
@@ -53,7 +54,8 @@ func TestChangeVisitsFewFiles(t *testing.T) {
 			awaitFiles(t, files, ann, bob)
 			visits = pathtree.Visits.Load() - before
 		}
-		if t.Logf("%s: %d visits", what, visits); visits >= count {
+		t.Logf("%s: %d visits", what, visits)
+		if visits >= count {
 			t.Errorf("%s visits %d paths on two devices with %d files", what, visits, count)
 		}
 	}
@@ -86,7 +88,8 @@ func TestLargeFolderIsSentAndRenamed(t *testing.T) {
 	t.Parallel()
 	before, after := tree{}, tree{}
 	for local, text := range makeManyFiles(7000) {
-		before["before/"+local], after["after/"+local] = text, text
+		before["before/"+local] = text
+		after["after/"+local] = text
 	}
 	ann := newDevice(t, "ann", before)
 	ann.invite()
@@ -95,7 +98,8 @@ func TestLargeFolderIsSentAndRenamed(t *testing.T) {
 	bob.join(ann, share.SyncOptions{})
 	awaitFiles(t, before, ann, bob)
 	ann.rename("before", "after")
-	if awaitFiles(t, after, ann, bob); bob.listOld() != "" {
+	awaitFiles(t, after, ann, bob)
+	if bob.listOld() != "" {
 		t.Errorf("the rename has left old versions: %.200s", bob.listOld())
 	}
 }
@@ -105,7 +109,8 @@ func TestPostponedFilesCountInTheProgressAndArrive(t *testing.T) {
 	synced.DownloadsMax = 70
 	t.Cleanup(func() { synced.DownloadsMax = usual })
 	files := makeManyFiles(400)
-	ann, bob := newDevice(t, "ann", files), newDevice(t, "bob", nil)
+	ann := newDevice(t, "ann", files)
+	bob := newDevice(t, "bob", nil)
 	ann.invite()
 	size := ann.awaitState(share.FollowCurrent).Size
 	bob.join(ann, share.SyncOptions{})

@@ -196,7 +196,8 @@ func (d *device) awaitStatus(what string, is func(share.Synced) bool) share.Sync
 	d.t.Helper()
 	var s share.Synced
 	await(d.t, func() string {
-		if s = d.status(); is(s) {
+		s = d.status()
+		if is(s) {
 			return ""
 		}
 		return fmt.Sprintf("%s waits in vain for %s: %+v", d.name, what, s)
@@ -233,7 +234,8 @@ func (d *device) awaitDownload() {
 // describeUnrest returns why the devices do not yet agree that nothing is left to do, or "".
 func describeUnrest(all []*device) string {
 	for _, d := range all {
-		s, current := d.status(), 0
+		s := d.status()
+		current := 0
 		for _, other := range s.Devices {
 			if other.Current {
 				current++
@@ -281,7 +283,8 @@ func hideMarks(files tree) tree {
 func with(files, changes tree) tree {
 	all := maps.Clone(files)
 	for local, text := range changes {
-		if all[local] = text; text == "" && !strings.HasSuffix(local, "/") {
+		all[local] = text
+		if text == "" && !strings.HasSuffix(local, "/") {
 			delete(all, local)
 		}
 	}

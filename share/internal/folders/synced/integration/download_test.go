@@ -44,9 +44,11 @@ func TestChangesPassALongDownload(t *testing.T) {
 func TestMoreFilesThanAScanReadsArrive(t *testing.T) {
 	t.Parallel()
 	files := tree{"large": newNoise(9 << 20)}
-	count, padding := 2100, ""
+	count := 2100
+	padding := ""
 	if testing.Short() { // exceed the limit for bytes instead, because so many files take minutes under Wine
-		count, padding = 140, newNoise(250<<10)
+		count = 140
+		padding = newNoise(250 << 10)
 	}
 	for i := range count {
 		files[fmt.Sprintf("%d/%d", i%10, i)] = fmt.Sprint(i%(count*20/21), padding)

@@ -69,7 +69,8 @@ func TestFreeAndFetch(t *testing.T) {
 func TestFreeKeepsWhatNoOtherDeviceHasWhole(t *testing.T) {
 	t.Parallel()
 	testset.Long(t, "joins with patterns")
-	ann, bob := newDevice(t, "ann", tree{"a.raw": "same", "copy": "same", "gone": "x", "fine": "y"}), newDevice(t, "bob", nil)
+	ann := newDevice(t, "ann", tree{"a.raw": "same", "copy": "same", "gone": "x", "fine": "y"})
+	bob := newDevice(t, "bob", nil)
 	bob.stop()
 	bob.deleteAfter = time.Hour
 	bob.start()
@@ -124,7 +125,8 @@ func TestTwoDevicesFreeAtOnce(t *testing.T) {
 func TestFreeOlderFiles(t *testing.T) {
 	t.Parallel()
 	testset.Long(t, "waits for a change")
-	ann, bob := newDevice(t, "ann", photos), newDevice(t, "bob", nil)
+	ann := newDevice(t, "ann", photos)
+	bob := newDevice(t, "bob", nil)
 	must(t, os.Chtimes(ann.path("2026/c"), time.Time{}, time.Now().AddDate(0, -2, 0)))
 	bob.join(ann, share.SyncOptions{})
 	bob.free(".", share.ChooseOptions{Older: 30 * 24 * time.Hour})
@@ -136,7 +138,8 @@ func TestJoinWithOnlyKeepsExistingFiles(t *testing.T) {
 	t.Parallel()
 	testset.Long(t, "waits for several changes")
 	own := tree{"2025/rome/a": "forum", "mine": "mine"}
-	ann, bob := newDevice(t, "ann", photos), newDevice(t, "bob", own)
+	ann := newDevice(t, "ann", photos)
+	bob := newDevice(t, "bob", own)
 	bob.join(ann, share.SyncOptions{Only: []string{"2026/"}})
 	added := tree{"2027/x": "later", "2026/deep/y": "wanted", "mine": "mine"}
 	ann.awaitText("mine", "mine")

@@ -12,7 +12,9 @@ import (
 
 func TestFreeNeedsNoRoom(t *testing.T) {
 	t.Parallel()
-	small, files, dirs := sharetest.MountSmall(t, "16"), with(filler, nil), []string{"first", "second", "restarted"}
+	small := sharetest.MountSmall(t, "16")
+	files := with(filler, nil)
+	dirs := []string{"first", "second", "restarted"}
 	for _, dir := range dirs {
 		for i := range 20 { // more than fit into the last block of the journal
 			files[fmt.Sprint(dir, "/", i)] = fmt.Sprint(dir, i)

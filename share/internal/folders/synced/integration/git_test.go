@@ -51,7 +51,8 @@ func startRepository(t *testing.T, options, indexOptions string) (ann, bob *devi
 		t.Skip(err)
 	}
 	t.Parallel()
-	ann, bob = newDevice(t, "ann", tree{"repo/1": "one", "repo/sub/a": "two", "repo/sub/b": "three"}), newDevice(t, "bob", nil)
+	ann = newDevice(t, "ann", tree{"repo/1": "one", "repo/sub/a": "two", "repo/sub/b": "three"})
+	bob = newDevice(t, "bob", nil)
 	for _, command := range []string{"init --template= -b main " + options, "add .", "update-index " + indexOptions, "commit -m first"} {
 		ann.git("repo", command)
 	}

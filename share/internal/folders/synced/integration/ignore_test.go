@@ -142,7 +142,8 @@ func TestCopyIsJudgedByItsOriginal(t *testing.T) {
 func TestPatternsCanBeChanged(t *testing.T) {
 	t.Parallel()
 	all := tree{"2025/a": "old", "2025/b": "older", "2026/c": "new", "2026/d": "newer", "2026/e": "newest"}
-	ann, bob := newDevice(t, "ann", all), newDevice(t, "bob", nil)
+	ann := newDevice(t, "ann", all)
+	bob := newDevice(t, "bob", nil)
 	exclude := func(patterns ...string) error {
 		_, err := bob.Lib.Sync(t.Context(), bob.dir, share.SyncOptions{Exclude: patterns})
 		return err

@@ -13,11 +13,13 @@ import (
 func TestMissingDiskIsNoticedAfterTheDataDirectoryWasFull(t *testing.T) {
 	t.Parallel()
 	small := sharetest.MountSmall(t, "1")
-	ann, bob := newDevice(t, "ann", filler), newDevice(t, "bob", nil)
+	ann := newDevice(t, "ann", filler)
+	bob := newDevice(t, "bob", nil)
 	sharetest.MountAt(t, small, filepath.Join(bob.home, "synced"))
 	bob.join(ann, share.SyncOptions{})
 	awaitFiles(t, filler, ann, bob)
-	full, more := sharetest.FillDisk(t, small), tree{}
+	full := sharetest.FillDisk(t, small)
+	more := tree{}
 	for i := range 50 { // more than fit into the last block of the journal
 		more[fmt.Sprint("new ", i)] = fmt.Sprint(i)
 	}

@@ -124,7 +124,8 @@ func TestKeepFindsTheOriginalOfAShortenedCopy(t *testing.T) {
 	t.Parallel()
 	testset.Long(t, "waits for a conflict")
 	name := strings.Repeat("語", 80) + ".txt"
-	ann, bob := newDevice(t, "ann", tree{name: "ann's"}), newDevice(t, "bob", tree{name: "bob's"})
+	ann := newDevice(t, "ann", tree{name: "ann's"})
+	bob := newDevice(t, "bob", tree{name: "bob's"})
 	bob.join(ann, share.SyncOptions{})
 	bob.awaitStatus("the conflict", func(s share.Synced) bool { return s.Files == 2 })
 	bob.keep(name, "ann")

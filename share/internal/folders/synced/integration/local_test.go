@@ -76,7 +76,8 @@ func TestLinkInPlaceOfASyncedEntryIsNotUpToDate(t *testing.T) {
 	for _, replaced := range []string{"dir", "dir/a"} {
 		t.Run(replaced, func(t *testing.T) {
 			t.Parallel()
-			files, elsewhere := with(filler, tree{"dir/a": "first", "dir/b": "second"}), filepath.Join(t.TempDir(), "moved")
+			files := with(filler, tree{"dir/a": "first", "dir/b": "second"})
+			elsewhere := filepath.Join(t.TempDir(), "moved")
 			ann, bob := startPair(t, files)
 			must(t, os.Symlink("1", ann.path("new link"))) // it holds nothing back
 			ann.awaitProblem("new link", "entry.link_stays")
@@ -90,7 +91,8 @@ func TestLinkInPlaceOfASyncedEntryIsNotUpToDate(t *testing.T) {
 					t.Fatalf("want the folder to wait for one entry, with the remedy %q: %+v", remedy, s)
 				}
 				ann.stop()
-				if ann.remove(replaced); remedy == "put it back" {
+				ann.remove(replaced)
+				if remedy == "put it back" {
 					must(t, os.Rename(elsewhere, ann.path(replaced)))
 				} else {
 					maps.DeleteFunc(files, func(local, _ string) bool { return strings.HasPrefix(local, replaced) })
@@ -154,12 +156,14 @@ func TestOnlyChangedPartsAreDownloaded(t *testing.T) {
 	ann.write(files)
 	awaitFiles(t, files, ann, bob)
 	await(t, countSent)
-	if countSent(); sent == 0 || sent > 300<<10 {
+	countSent()
+	if sent == 0 || sent > 300<<10 {
 		t.Errorf("%d bytes were sent, want one chunk group", sent)
 	}
 
 	bob.stop()
-	anns, bobs := "ann's line"+string(large), string(large[:2<<20])+"bob's line"+string(large[2<<20:])
+	anns := "ann's line" + string(large)
+	bobs := string(large[:2<<20]) + "bob's line" + string(large[2<<20:])
 	bob.write(tree{"copy": bobs})
 	bob.backdate("copy", time.Minute/2)
 	ann.write(tree{"copy": anns})
@@ -167,7 +171,8 @@ func TestOnlyChangedPartsAreDownloaded(t *testing.T) {
 	bob.start()
 	awaitFiles(t, with(files, tree{"copy": anns, "copy (bob *)": bobs}), ann, bob)
 	await(t, countSent)
-	if countSent(); sent > 1<<20 {
+	countSent()
+	if sent > 1<<20 {
 		t.Errorf("%d bytes were sent after a conflict, want the changes", sent)
 	}
 }

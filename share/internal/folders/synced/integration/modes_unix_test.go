@@ -42,7 +42,8 @@ func awaitModes(t *testing.T, want modes, all ...*device) {
 // syncthing#1874, #3990, #9994.
 func TestNoCopyIsMoreOpenThanItsOriginal(t *testing.T) {
 	t.Parallel()
-	ann, bob := newDevice(t, "ann", with(filler, tree{"key": "k", "run": "r", "taxes/2026": "t", "read only": "r"})), newDevice(t, "bob", nil)
+	ann := newDevice(t, "ann", with(filler, tree{"key": "k", "run": "r", "taxes/2026": "t", "read only": "r"}))
+	bob := newDevice(t, "bob", nil)
 	first := modes{".": 0o700, "key": 0o600, "run": 0o700, "read only": 0o400}
 	ann.chmod(first)
 	bob.join(ann, share.SyncOptions{})
@@ -85,7 +86,8 @@ func TestRightsThatWereTakenOfflineStayTaken(t *testing.T) {
 // The file is so new that its ctime proves nothing, and its next version arrives before a scan has seen the chmod.
 func TestChmodJustBeforeAnUpdateSpreads(t *testing.T) {
 	t.Parallel()
-	ann, bob := newDevice(t, "ann", nil), newDevice(t, "bob", tree{"plan": "first"})
+	ann := newDevice(t, "ann", nil)
+	bob := newDevice(t, "bob", tree{"plan": "first"})
 	ann.write(tree{"plan": "first"})
 	ann.chmod(modes{"plan": 0o644})
 	bob.chmod(modes{"plan": 0o644})
@@ -142,7 +144,8 @@ func TestRightsStayTakenAfterARenameElsewhere(t *testing.T) {
 
 func TestEditOfAPrivateCopyIsPrivate(t *testing.T) {
 	t.Parallel()
-	ann, bob := newDevice(t, "ann", with(filler, tree{"key": "k"})), newDevice(t, "bob", nil)
+	ann := newDevice(t, "ann", with(filler, tree{"key": "k"}))
+	bob := newDevice(t, "bob", nil)
 	ann.chmod(modes{"key": 0o600})
 	bob.join(ann, share.SyncOptions{})
 	awaitModes(t, modes{"key": 0o600}, ann, bob)
@@ -156,7 +159,8 @@ func TestEditOfAPrivateCopyIsPrivate(t *testing.T) {
 
 func TestChmodDoesNotOpenAVersionThatTheUserHasNotSeen(t *testing.T) {
 	t.Parallel()
-	ann, bob := newDevice(t, "ann", with(filler, tree{"key": "k"})), newDevice(t, "bob", nil)
+	ann := newDevice(t, "ann", with(filler, tree{"key": "k"}))
+	bob := newDevice(t, "bob", nil)
 	ann.chmod(modes{"key": 0o600})
 	bob.join(ann, share.SyncOptions{})
 	awaitModes(t, modes{"key": 0o600}, ann, bob)

@@ -13,7 +13,8 @@ import (
 
 func TestJoiningDeviceWaitsUntilAllFilesAreRead(t *testing.T) {
 	t.Parallel()
-	ann, bob := newDevice(t, "ann", with(filler, tree{"film": "begins"})), newDevice(t, "bob", nil)
+	ann := newDevice(t, "ann", with(filler, tree{"film": "begins"}))
+	bob := newDevice(t, "bob", nil)
 	must(t, os.Truncate(ann.path("film"), 200<<30))
 	s, err := ann.Lib.Sync(t.Context(), ann.dir, share.SyncOptions{Detached: true})
 	must(t, err)

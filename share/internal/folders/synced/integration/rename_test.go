@@ -55,7 +55,8 @@ func TestRenameEndsNoRuleThatNamesTheOldPath(t *testing.T) {
 
 func TestRenameMovesTheFilesThatOnlyOthersHave(t *testing.T) {
 	t.Parallel()
-	ann, phone := newDevice(t, "ann", with(filler, tree{"trip/1.jpg": "photo", "trip/1.raw": "negative"})), newDevice(t, "phone", nil)
+	ann := newDevice(t, "ann", with(filler, tree{"trip/1.jpg": "photo", "trip/1.raw": "negative"}))
+	phone := newDevice(t, "phone", nil)
 	phone.join(ann, share.SyncOptions{Exclude: []string{"*.raw"}})
 	phone.stop()
 	phone.rename("trip", "rome")
@@ -265,7 +266,8 @@ func TestTwoRenamesOfOneDirectoryAreListed(t *testing.T) {
 	}
 	bob.remove("italy")
 	awaitFiles(t, with(filler, one), ann, bob)
-	if listed = append(ann.status().RenamedTwice, bob.status().RenamedTwice...); len(listed) > 0 {
+	listed = append(ann.status().RenamedTwice, bob.status().RenamedTwice...)
+	if len(listed) > 0 {
 		t.Errorf("the devices still list %v", listed)
 	}
 }

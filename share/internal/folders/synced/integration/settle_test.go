@@ -123,7 +123,8 @@ func TestSettlingBringsAllDevicesTheChangesOfEachOther(t *testing.T) {
 
 func TestSettlingNamesTheFilesThatNoOtherDeviceTakes(t *testing.T) {
 	t.Parallel()
-	ann, bob := newDevice(t, "ann", filler), newDevice(t, "bob", nil)
+	ann := newDevice(t, "ann", filler)
+	bob := newDevice(t, "bob", nil)
 	bob.join(ann, share.SyncOptions{Exclude: []string{"*.raw"}})
 	ann.write(tree{"wedding.raw": "picture"})
 	if s := ann.settle(time.Time{}); s.OnlyHere != 1 || !slices.Equal(s.OnlyHerePaths, []share.Path{"wedding.raw"}) {

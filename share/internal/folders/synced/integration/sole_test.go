@@ -32,14 +32,16 @@ func TestRefusedFreeChangesNothing(t *testing.T) {
 
 func TestFilesThatOthersExcludeAreOnlyHere(t *testing.T) {
 	t.Parallel()
-	ann, bob := newDevice(t, "ann", with(filler, tree{"raw/a": "a", "raw/b": "b"})), newDevice(t, "bob", nil)
+	ann := newDevice(t, "ann", with(filler, tree{"raw/a": "a", "raw/b": "b"}))
+	bob := newDevice(t, "bob", nil)
 	bob.join(ann, share.SyncOptions{Exclude: []string{"raw"}})
 	ann.awaitStatus("the count of its only copies", func(s share.Synced) bool { return s.OnlyHere == 2 })
 }
 
 func TestJoinWithTheSameDirectoryIsRefused(t *testing.T) {
 	t.Parallel()
-	ann, bob := newDevice(t, "ann", filler), newDevice(t, "bob", nil)
+	ann := newDevice(t, "ann", filler)
+	bob := newDevice(t, "bob", nil)
 	_, err := bob.Lib.JoinSync(t.Context(), ann.invite(), ann.dir, share.SyncOptions{Peers: []peer.AddrInfo{ann.AddrInfo()}})
 	if key, _ := report.KeyOf(err); key != "sync.same_folder" || len(ann.status().Devices) > 0 {
 		t.Errorf("JoinSync = %v, and ann has %+v; want a refusal", err, ann.status().Devices)
@@ -79,7 +81,8 @@ func TestOldFilesOfARepositoryAreNotFreed(t *testing.T) {
 func TestFileThatIsMovedWhereNobodyKeepsItStays(t *testing.T) {
 	t.Parallel()
 	files := with(filler, tree{"trip/a.raw": "the only copy", "trip/b": "b"})
-	bob, ann := newDevice(t, "bob", files), newDevice(t, "ann", nil)
+	bob := newDevice(t, "bob", files)
+	ann := newDevice(t, "ann", nil)
 	ann.join(bob, share.SyncOptions{Exclude: []string{"/archive"}})
 	awaitFiles(t, files, ann, bob)
 	checkSkipped(t, bob.free("trip/a.raw", share.ChooseOptions{}), "")

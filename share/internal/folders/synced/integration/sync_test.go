@@ -173,8 +173,11 @@ func TestKeptJournalDoesNotApplyToAnotherDirectory(t *testing.T) {
 
 func TestWrongUsesKeepTheCode(t *testing.T) {
 	t.Parallel()
-	ann, bob := newDevice(t, "ann", filler), newDevice(t, "bob", tree{"file": "text"})
-	ctx, code, peers := t.Context(), ann.invite(), []peer.AddrInfo{ann.AddrInfo()}
+	ann := newDevice(t, "ann", filler)
+	bob := newDevice(t, "bob", tree{"file": "text"})
+	ctx := t.Context()
+	code := ann.invite()
+	peers := []peer.AddrInfo{ann.AddrInfo()}
 	o := share.SyncOptions{Peers: peers, Parent: bob.dir}
 	if _, err := bob.Lib.ReceiveCode(ctx, code, share.ReceiveOptions{Peers: peers}); !errors.Is(err, share.ErrCodeSyncs) {
 		t.Errorf("ReceiveCode = %v, want ErrCodeSyncs", err)

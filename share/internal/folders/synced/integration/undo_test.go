@@ -76,10 +76,12 @@ func TestUndoBringsBackAFileThatWasJustDeleted(t *testing.T) {
 
 func TestUndoAfterEveryFileWasOverwritten(t *testing.T) {
 	t.Parallel()
-	files, garbage := tree{}, tree{"READ ME": "pay"}
+	files := tree{}
+	garbage := tree{"READ ME": "pay"}
 	for i := range testset.Count(10, 600, 20_000) {
 		local := fmt.Sprint(i%7, "/", i)
-		files[local], garbage[local] = fmt.Sprint("text ", i), fmt.Sprint("garbage ", i)
+		files[local] = fmt.Sprint("text ", i)
+		garbage[local] = fmt.Sprint("garbage ", i)
 	}
 	ann, bob := startPair(t, files)
 	quiet := time.Now()
@@ -170,7 +172,7 @@ func TestUndoKeepsFilesPrivate(t *testing.T) {
 	must(t, os.Chmod(ann.path("private"), 0o600))
 	checkSkipped(t, ann.undo(".", share.UndoOptions{Time: quiet}), ".p2pignore=has_rules")
 	awaitFiles(t, with(filler, tree{".p2pignore": "secret\n"}), ann, bob)
-	if info, err := os.Stat(bob.path("2")); err != nil || info.Mode().Perm() != 0o600 && runtime.GOOS != "windows" {
+	if info, err := os.Stat(bob.path("2")); err != nil || (info.Mode().Perm() != 0o600 && runtime.GOOS != "windows") {
 		t.Errorf("the restored file has the mode %v (%v), want that of its last version", info.Mode(), err)
 	}
 	ann.undo(".p2pignore", share.UndoOptions{})

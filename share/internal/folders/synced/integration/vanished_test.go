@@ -225,7 +225,8 @@ func TestMissingContentWaitsForItsDevices(t *testing.T) {
 func TestEmptiedFolderAlsoAsksIfItIsBehind(t *testing.T) {
 	t.Parallel()
 	ann, bob := startPair(t, filler)
-	locks, edits := tree{".~lock.1#": "bob", ".~lock.2#": "bob", ".~lock.3#": "bob"}, tree{"1": "new", "2": "newer", "3": "newest"}
+	locks := tree{".~lock.1#": "bob", ".~lock.2#": "bob", ".~lock.3#": "bob"}
+	edits := tree{"1": "new", "2": "newer", "3": "newest"}
 	bob.write(locks)
 	ann.write(edits)
 	bob.awaitStatus("three changes", func(s share.Synced) bool { return s.Missing == 3 })
@@ -297,7 +298,8 @@ func TestEmptiedFilesCountAsVanished(t *testing.T) {
 		ann.awaitState(share.FollowAsking)
 		bob.awaitStatus("the question of ann", func(s share.Synced) bool { return s.Devices[0].Asks })
 		awaitFiles(t, filler, bob)
-		if ann.answer(answer); answer == share.SyncRestore {
+		ann.answer(answer)
+		if answer == share.SyncRestore {
 			awaitFiles(t, filler, ann, bob)
 		}
 	}

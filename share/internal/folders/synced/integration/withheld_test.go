@@ -113,7 +113,8 @@ func TestFreedFileReturnsWhenItsHolderEndsTheRule(t *testing.T) {
 func TestFirstDeviceWithholdsExcludedNames(t *testing.T) {
 	t.Parallel()
 	all := with(filler, tree{"secret/s": "private"})
-	ann, bob := newDevice(t, "ann", all), newDevice(t, "bob", nil)
+	ann := newDevice(t, "ann", all)
+	bob := newDevice(t, "bob", nil)
 	ann.invite()
 	ann.awaitState(share.FollowCurrent)
 	ann.exclude("/secret/")

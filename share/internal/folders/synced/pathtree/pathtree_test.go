@@ -13,8 +13,10 @@ import (
 )
 
 func TestMapsBehaveLikeGoMaps(t *testing.T) {
-	r, tree := rand.New(rand.NewPCG(1, 2)), NewTree()
-	got, want := []*Map[int]{NewMap[int](tree), NewMap[int](tree)}, []map[names.Path]int{{}, {}}
+	r := rand.New(rand.NewPCG(1, 2))
+	tree := NewTree()
+	got := []*Map[int]{NewMap[int](tree), NewMap[int](tree)}
+	want := []map[names.Path]int{{}, {}}
 	pickPath := func() names.Path {
 		p := fmt.Sprint(r.IntN(9))
 		for range r.IntN(4) {
@@ -23,8 +25,11 @@ func TestMapsBehaveLikeGoMaps(t *testing.T) {
 		return names.Path(p)
 	}
 	for step := range 30_000 {
-		i, p, v := r.IntN(2), pickPath(), r.IntN(3)
-		if got[i].Set(p, v); v == 0 {
+		i := r.IntN(2)
+		p := pickPath()
+		v := r.IntN(3)
+		got[i].Set(p, v)
+		if v == 0 {
 			delete(want[i], p)
 		} else {
 			want[i][p] = v
@@ -33,7 +38,8 @@ func TestMapsBehaveLikeGoMaps(t *testing.T) {
 			got[i].Clear()
 			clear(want[i])
 		}
-		if p = pickPath(); got[i].Get(p) != want[i][p] || got[i].Len() != len(want[i]) {
+		p = pickPath()
+		if got[i].Get(p) != want[i][p] || got[i].Len() != len(want[i]) {
 			t.Fatalf("step %d: %s has %d among %d paths, want %d among %d", step, p, got[i].Get(p), got[i].Len(), want[i][p], len(want[i]))
 		}
 		if step%200 != 0 {
@@ -42,11 +48,14 @@ func TestMapsBehaveLikeGoMaps(t *testing.T) {
 		if !maps.Equal(maps.Collect(got[i].All()), want[i]) {
 			t.Fatalf("step %d: All yields other values", step)
 		}
-		dir, below, children := path.Dir(string(p)), map[names.Path]bool{}, map[names.Path]bool{}
+		dir := path.Dir(string(p))
+		below := map[names.Path]bool{}
+		children := map[names.Path]bool{}
 		for _, m := range want {
 			for p := range m {
 				for at := string(p); at != "." && (dir == "." || strings.HasPrefix(at, dir+"/")); at = path.Dir(at) {
-					if below[names.Path(at)] = true; path.Dir(at) == dir {
+					below[names.Path(at)] = true
+					if path.Dir(at) == dir {
 						children[names.Path(at)] = true
 					}
 				}
@@ -76,7 +85,8 @@ func TestMarksSurviveChangesOfOtherPaths(t *testing.T) {
 		files.Set(names.Path(fmt.Sprint("dir/", i)), 1)
 	}
 	unsaved.Set("leaves", true)
-	marks, added := files.NewMarks(), []names.Path{"dir/150", "dir/3", "dir", "leaves", "comes", "unknown"}
+	marks := files.NewMarks()
+	added := []names.Path{"dir/150", "dir/3", "dir", "leaves", "comes", "unknown"}
 	for _, p := range added {
 		marks.Add(p)
 	}

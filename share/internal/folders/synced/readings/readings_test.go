@@ -33,7 +33,8 @@ func TestResultsAreListedInOrderUntilTheyAreTaken(t *testing.T) {
 	q.Forget(map[string]bool{"top/0/0": false, "top/1": false}, map[string]bool{"top/1/3": true})
 	check(true, "top/1/3", "top/2/4")
 	q.Forget(map[string]bool{".": false}, nil)
-	if check(false); !q.IsEmpty() {
+	check(false)
+	if !q.IsEmpty() {
 		t.Errorf("%q are left", q.ListAll())
 	}
 }

@@ -99,7 +99,8 @@ func writeOverlay(t *testing.T) (path string) {
 		dir := filepath.Dir(file)
 		sources[filepath.Join(dir, "broken.go")] = fmt.Sprintf("package %s; import \"os\"; var brokenRule = os.Getenv(%q)", filepath.Base(dir), brokenVariable)
 	}
-	dir, replace := t.TempDir(), map[string]string{}
+	dir := t.TempDir()
+	replace := map[string]string{}
 	write := func(name string, data []byte) string {
 		path := filepath.Join(dir, name)
 		if err := os.WriteFile(path, data, 0o600); err != nil {

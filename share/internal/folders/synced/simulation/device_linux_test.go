@@ -100,7 +100,8 @@ func (d *device) TurnOn() {
 }
 
 func (d *device) TurnOff() {
-	if d.resume(); d.IsOn() {
+	d.resume()
+	if d.IsOn() {
 		d.stop()
 		d.stop = nil
 		synctest.Wait()

@@ -51,7 +51,8 @@ func newSimulation(t *testing.T, random *rand.Rand, changes *notifier) *simulati
 	s := &simulation{t: t, dir: t.TempDir(), random: random, net: mocknet.New(), changes: changes}
 	disk.SetGate(s)
 	changes.forgetAll()
-	first, drawn := random.Uint64(), new(atomic.Uint64)
+	first := random.Uint64()
+	drawn := new(atomic.Uint64)
 	state.NewRandomRunID = func() uint64 { return rand.NewPCG(first, drawn.Add(1)).Uint64() }
 	return s
 }
@@ -111,7 +112,8 @@ func (s *simulation) Pass(step disk.Step, take func() error) error {
 }
 
 func (t *trap) countStep() {
-	if t.steps--; t.steps != 0 {
+	t.steps--
+	if t.steps != 0 {
 		return
 	}
 	select {
@@ -156,7 +158,8 @@ func (d *device) HaltAtStep(n int, within time.Duration, done <-chan struct{}) (
 func (d *device) SetRoom(dir string, room int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if delete(d.sizes, dir); room != synclab.WholeDisk {
+	delete(d.sizes, dir)
+	if room != synclab.WholeDisk {
 		d.sizes[dir] = measureFiles(dir) + room
 	}
 }

@@ -73,7 +73,8 @@ func TestHistories(t *testing.T) {
 		tellOnAllCores(t, cmp.Or(*histories, testset.Count(0, 300, 20_000)))
 		seeds = rareSeeds
 	}
-	happened, changes := map[string]int{}, openNotifier(t)
+	happened := map[string]int{}
+	changes := openNotifier(t)
 	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			start := time.Now().Truncate(24 * time.Hour).Add(36 * time.Hour) // after all real ctimes

@@ -47,7 +47,8 @@ func (d *device) unlink(other peer.ID) {
 
 func (d *device) SetApart(from synclab.Device, apart bool) {
 	other := from.(*device)
-	d.apart[other], other.apart[d] = apart, apart
+	d.apart[other] = apart
+	other.apart[d] = apart
 	if apart {
 		d.unlink(other.id)
 	} else if d.IsOn() && other.IsOn() {

@@ -64,7 +64,8 @@ func (n *notifier) deliver() {
 	for data := n.buffer[:max(length, 0)]; len(data) > 0; {
 		var head unix.InotifyEvent
 		start, _ := binary.Decode(data, binary.NativeEndian, &head) // the system returns whole events
-		end, dir := start+int(head.Len), n.watches[head.Wd]
+		end := start + int(head.Len)
+		dir := n.watches[head.Wd]
 		event := fsnotify.Event{Name: filepath.Join(dir.path, unix.ByteSliceToString(data[start:end]))}
 		for mask, op := range operations {
 			if head.Mask&mask != 0 {

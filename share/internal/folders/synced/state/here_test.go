@@ -14,7 +14,9 @@ import (
 )
 
 func TestLookupsAgreeWithAWalkOverAllRecords(t *testing.T) {
-	r, s, here := rand.New(rand.NewPCG(1, 3)), New(), map[names.Path]LocalFile{}
+	r := rand.New(rand.NewPCG(1, 3))
+	s := New()
+	here := map[names.Path]LocalFile{}
 	pickPath := func() string {
 		p := fmt.Sprint(r.IntN(4))
 		for range r.IntN(3) {
@@ -22,9 +24,11 @@ func TestLookupsAgreeWithAWalkOverAllRecords(t *testing.T) {
 		}
 		return p
 	}
-	ids, permissions := []content.ID{{}, index.Dir, {1}, {2}}, []fs.FileMode{0, 0o644, 0o755}
+	ids := []content.ID{{}, index.Dir, {1}, {2}}
+	permissions := []fs.FileMode{0, 0o644, 0o755}
 	for step := range 5000 {
-		p, id, mode := names.Path(pickPath()), ids[r.IntN(len(ids))], permissions[r.IntN(len(permissions))]
+		p := names.Path(pickPath())
+		id, mode := ids[r.IntN(len(ids))], permissions[r.IntN(len(permissions))]
 		switch k := r.IntN(10); {
 		case k < 3:
 			s.Enter(p, index.Version{ID: id, Mode: mode})
@@ -38,14 +42,18 @@ func TestLookupsAgreeWithAWalkOverAllRecords(t *testing.T) {
 			if k == 7 && step > 1000 {
 				f.Name = fmt.Sprint(r.IntN(4))
 			}
-			if s.SetLocalFile(p, f); s.Here.Get(p) != f {
+			s.SetLocalFile(p, f)
+			if s.Here.Get(p) != f {
 				t.Fatalf("step %d: %s has the record %+v, want %+v", step, p, s.Here.Get(p), f)
 			}
 		}
-		if here[p] = s.Here.Get(p); here[p] == (LocalFile{}) {
+		here[p] = s.Here.Get(p)
+		if here[p] == (LocalFile{}) {
 			delete(here, p)
 		}
-		scope, inScope, differing := map[string]bool{pickPath(): true, pickPath(): false}, []names.Path{}, map[names.Path]bool{}
+		scope := map[string]bool{pickPath(): true, pickPath(): false}
+		inScope := []names.Path{}
+		differing := map[names.Path]bool{}
 		for p := range here {
 			if index.IsAtOrBelowAny(s.FindLocalPath(p), scope) {
 				inScope = append(inScope, p)
@@ -61,7 +69,8 @@ func TestLookupsAgreeWithAWalkOverAllRecords(t *testing.T) {
 			listed = append(listed, p)
 		}
 		slices.Sort(listed)
-		if slices.Sort(inScope); !slices.Equal(listed, inScope) {
+		slices.Sort(inScope)
+		if !slices.Equal(listed, inScope) {
 			t.Fatalf("step %d: in the scope %v: %q, want %q", step, scope, listed, inScope)
 		}
 		if got, want := slices.Sorted(s.Differing()), slices.Sorted(maps.Keys(differing)); !slices.Equal(got, want) {

@@ -21,9 +21,11 @@ func TestLoadedStateIsSmall(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer root.Close()
-	s, j := New(), &Journal{Name: "journal"}
+	s := New()
+	j := &Journal{Name: "journal"}
 	for i := range *fileCount {
-		p, id := names.Path(fmt.Sprintf("photos/%d/%d.jpg", i/50, i)), content.ID{1}
+		p := names.Path(fmt.Sprintf("photos/%d/%d.jpg", i/50, i))
+		id := content.ID{1}
 		s.Enter(p, index.Version{ID: id, Size: 500, Mode: 0o644, Time: 1e18, By: "ann"})
 		s.SetLocalFile(p, LocalFile{ID: id, Identity: disk.Identity{Dev: 1, Ino: uint64(i), Size: 500, Mtime: 1e18, Ctime: 1e18}, Mode: 0o644, DiskMode: 0o644})
 	}
@@ -39,7 +41,8 @@ func TestLoadedStateIsSmall(t *testing.T) {
 	before := measureHeap()
 	s = j.LoadState(root, "folder")
 	each := (measureHeap() - before) / *fileCount
-	if t.Logf("%d bytes for each file", each); each > 450 || s.Len() != *fileCount {
+	t.Logf("%d bytes for each file", each)
+	if each > 450 || s.Len() != *fileCount {
 		t.Errorf("%d versions take %d bytes each, want at most 450", s.Len(), each)
 	}
 }

@@ -31,7 +31,8 @@ func TestRestoredFolderIsRecognized(t *testing.T) {
 		if count.LooksRestored() != c.restored {
 			t.Errorf("%s: three such files look restored: %v, want %v", c.name, !c.restored, c.restored)
 		}
-		if count.CountFile(settled, settled); count.LooksRestored() {
+		count.CountFile(settled, settled)
+		if count.LooksRestored() {
 			t.Errorf("%s: the folder looks restored although one file is untouched", c.name)
 		}
 	}

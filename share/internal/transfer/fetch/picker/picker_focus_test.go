@@ -67,7 +67,8 @@ func TestOnDemandUsefulSources(t *testing.T) {
 		{[]content.Span{{First: 60, Count: 4}, {First: 49, Count: 4}}, true},
 		{[]content.Span{{First: 99, Count: 10}}, false},
 	} {
-		if d.Focus(c.focus); d.IsUseful(1) != c.useful {
+		d.Focus(c.focus)
+		if d.IsUseful(1) != c.useful {
 			t.Errorf("Useful with focus %v = %v, want %v", c.focus, !c.useful, c.useful)
 		}
 	}

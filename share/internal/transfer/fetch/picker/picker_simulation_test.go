@@ -105,7 +105,7 @@ func (n *network) run() {
 
 func (n *network) step(s *simulated) {
 	switch {
-	case !s.joined && !s.gone && n.rand.IntN(20) == 0 || s.number == 0 && n.now == 0:
+	case (!s.joined && !s.gone && n.rand.IntN(20) == 0) || (s.number == 0 && n.now == 0):
 		s.joined = true
 		if s.kind == partial {
 			n.d.JoinPartial(s.number)
@@ -193,7 +193,8 @@ func (n *network) answer(s *simulated) {
 		if fresh := n.d.MarkArrived(s.number, r.next, n.now); fresh == held {
 			n.t.Fatalf("%v: group %d was held: %t, and is fresh: %t", n.now, r.next, held, fresh)
 		}
-		if r.next++; r.next == r.span.End() {
+		r.next++
+		if r.next == r.span.End() {
 			n.logf("%d has brought %d+%d", s.number, r.span.First, r.span.Count)
 			n.settle(s, r)
 		}
@@ -220,7 +221,8 @@ func (n *network) drop(s *simulated, out func(Source)) {
 		n.settle(s, s.queue[0])
 	}
 	out(s.number)
-	s.joined, s.gone = false, true
+	s.joined = false
+	s.gone = true
 	if s.kind == lying { // it joins again
 		n.d.Join(s.number)
 		if span, ok := n.d.Next(s.number, n.now); ok && n.d.expelled[s.number] {

@@ -39,7 +39,7 @@ func FuzzParseContentRange(f *testing.F) {
 		if !ok {
 			return
 		}
-		if r.first < 0 || r.first > r.last || r.total >= 0 && r.last >= r.total {
+		if r.first < 0 || r.first > r.last || (r.total >= 0 && r.last >= r.total) {
 			t.Fatalf("%q reads as %+v", s, r)
 		}
 		back, ok := parseContentRange(strings.Replace(fmt.Sprintf("bytes %d-%d/%d", r.first, r.last, r.total), "/-1", "/*", 1))

@@ -12,7 +12,8 @@ import (
 
 // The error mentions missing parts of this machine's configuration, and nothing else.
 func TestMissingSetup(t *testing.T) {
-	here, away := filepath.Join(t.TempDir(), "resolv.conf"), filepath.Join(t.TempDir(), "none")
+	here := filepath.Join(t.TempDir(), "resolv.conf")
+	away := filepath.Join(t.TempDir(), "none")
 	if err := os.WriteFile(here, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -22,7 +23,8 @@ func TestMissingSetup(t *testing.T) {
 		pool.AddCert(&x509.Certificate{Raw: []byte("x")})
 		return pool, nil
 	}
-	stranger, unresolved := x509.UnknownAuthorityError{}, &net.DNSError{Err: "refused", Name: "mirror.test"}
+	stranger := x509.UnknownAuthorityError{}
+	unresolved := &net.DNSError{Err: "refused", Name: "mirror.test"}
 	for _, c := range []struct {
 		err       error
 		system    string
