@@ -13,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -228,6 +229,12 @@ func (p *versionPoll) addAnswer(member Peer, a wire.Answer, isValid bool) (found
 	if a.CopiesVersions {
 		p.result.Copying = append(p.result.Copying, member)
 	}
+	if a.KeepsFirst {
+		p.result.Keeping = append(p.result.Keeping, member)
+	}
+	p.result.IsFirstDeleted = p.result.IsFirstDeleted || a.FirstDeleted
+	p.result.IsMakingRoom = p.result.IsMakingRoom || a.MakingRoom
+	p.addDisplaced(a.Displaced, member)
 	p.result.Declined[member] = a.Declined
 	if a.Cramped {
 		p.result.Cramped = append(p.result.Cramped, member)
@@ -252,6 +259,18 @@ func (p *versionPoll) addAnswer(member Peer, a wire.Answer, isValid bool) (found
 	return p.foundCurrent
 }
 
+// addDisplaced records that a member deletes versions for the current one. The caller holds p.mu.
+func (p *versionPoll) addDisplaced(answered []report.Displaced, member Peer) {
+	for _, d := range answered[:min(len(answered), wire.PageMax)] {
+		i := slices.IndexFunc(p.result.Displaced, func(known report.Displaced) bool { return known.ID == d.ID })
+		if i < 0 {
+			i = len(p.result.Displaced)
+			p.result.Displaced = append(p.result.Displaced, report.Displaced{Date: d.Date, ID: d.ID})
+		}
+		p.result.Displaced[i].Members = addMemberOnce(p.result.Displaced[i].Members, member)
+	}
+}
+
 func (p *versionPoll) selectOfName(answered []Version) []Version {
 	return slices.DeleteFunc(answered[:min(len(answered), wire.PageMax)], func(v Version) bool {
 		name, err := share.ParseName(v.Name)
@@ -269,9 +288,12 @@ func (p *versionPoll) addCopy(v Version, member Peer) {
 func (p *versionPoll) addVersion(v Version) *Version {
 	key := versionKey{v.ID, v.Index}
 	if p.found[key] == nil {
-		p.found[key] = &Version{Binding: v.Binding, IsRemoved: v.IsRemoved || !p.now.IsCurrent}
+		p.found[key] = &Version{Binding: v.Binding, IsRemoved: true}
 	}
+
 	known := p.found[key]
+	known.IsRemoved = known.IsRemoved && (v.IsRemoved || !p.now.IsCurrent) // a member of another release may keep it
+	known.IsFirst = known.IsFirst || v.IsFirst
 	known.Original = cmp.Or(known.Original, v.Original)
 	return known
 }
@@ -297,11 +319,31 @@ func (p *versionPoll) listVersions() Versions {
 		}
 		result.List = append(result.List, *v)
 	}
+	keepOnlyOldestFirst(result.List)
+
+	slices.SortFunc(result.Displaced, func(a, b report.Displaced) int { return a.Date.Compare(b.Date) })
+	for _, d := range result.Displaced {
+		slices.Sort(d.Members)
+	}
+	slices.Sort(result.Keeping)
 	slices.Sort(result.Silent)
 	slices.Sort(result.Outdated)
 	slices.Sort(result.Copying)
 	slices.Sort(result.Cramped)
 	return result
+}
+
+// keepOnlyOldestFirst corrects a member that lacks the first version, and takes its own oldest one for that.
+func keepOnlyOldestFirst(newestFirst []Version) {
+	var oldest content.ID
+	for _, v := range newestFirst {
+		if !v.IsRemoved {
+			oldest = v.ID
+		}
+	}
+	for i, v := range newestFirst {
+		newestFirst[i].IsFirst = v.IsFirst && v.ID == oldest
+	}
 }
 
 func isRepeatedBy(v, newer Version) bool {

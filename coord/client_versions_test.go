@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
-	"github.com/p2pshare/p2pshare/coord/internal/replica"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -105,9 +104,9 @@ func TestCapacityHoldsWhileAMemberSleeps(t *testing.T) {
 		}
 		store := w.stores.store(w.peers[0].n.ID())
 		w.eventually("the capacity holds", func() bool { return store.Usage().Used <= 1<<30 })
-		time.Sleep(2 * replica.RegretSoon)
-		if !store.has(ids[4]) || !store.has(ids[3]) {
-			t.Error("one of the last two versions was deleted, although both fit")
+		time.Sleep(2 * releaseWait)
+		if !store.has(ids[4]) || !store.has(ids[0]) {
+			t.Error("the first or the last version was deleted, although both fit")
 		}
 	})
 }
@@ -130,7 +129,7 @@ func TestOnlyAnAdminDiscardsEarlierVersions(t *testing.T) {
 		}
 		discard(1)
 		w.eventually("the unpinned version is gone", func() bool { return len(w.holders(second)) == 0 })
-		time.Sleep(2 * replica.RegretSoon)
+		time.Sleep(2 * releaseWait)
 		if len(w.holders(first)) == 0 {
 			t.Fatal("a writer has deleted an earlier version")
 		}
@@ -234,12 +233,12 @@ func TestMemberCopiesTheVersionsThatItHasMissed(t *testing.T) {
 		w.eventually("the new member has both versions", func() bool { return len(w.holders(first))+len(w.holders(second)) == 4 })
 
 		w.storeVersion(g, "third", size, 2, 2)
-		w.eventually("the oldest version has made room", func() bool { return len(w.holders(first)) == 0 })
+		w.eventually("the second version has made room", func() bool { return len(w.holders(second)) == 0 })
 		store := w.stores.store(w.peers[1].n.ID())
 		attempts := store.attemptCount()
 		time.Sleep(time.Minute)
-		if store.attemptCount() != attempts || !store.has(second) {
-			t.Errorf("%d more downloads, want none, and the second version", store.attemptCount()-attempts)
+		if store.attemptCount() != attempts || !store.has(first) {
+			t.Errorf("%d more downloads, want none, and the first version", store.attemptCount()-attempts)
 		}
 	})
 }
@@ -262,7 +261,7 @@ func TestVersionLeavesAMemberOnlyAfterAProof(t *testing.T) {
 		if err := w.peers[0].Client(g).ChangeMember(t.Context(), MemberChange{NoStore: new(true)}); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(2 * replica.RegretSoon)
+		time.Sleep(2 * releaseWait)
 		if !old.has(first) {
 			t.Fatal("the only intact copy was deleted")
 		}

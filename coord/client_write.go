@@ -110,6 +110,10 @@ func (cl *Client) UnpinContent(ctx context.Context, id content.ID, expect Expect
 // the members that did not answer, which delete their replicas later. Members delete the earlier versions of a name only for
 // an admin.
 func (cl *Client) Discard(ctx context.Context, ids []content.ID, index uint64) (silent []Peer, err error) {
+	return cl.askAllToDiscard(ctx, wire.Request{Op: wire.OpDiscard, IDs: ids, After: index})
+}
+
+func (cl *Client) askAllToDiscard(ctx context.Context, request wire.Request) (silent []Peer, err error) {
 	members, _, err := cl.Members(ctx, ReadOptions{Stale: true})
 	if err != nil {
 		return nil, err
@@ -121,7 +125,7 @@ func (cl *Client) Discard(ctx context.Context, ids []content.ID, index uint64) (
 	forEachConcurrently(members, wire.PollsMax, func(m Member) {
 		id, err := peer.Decode(string(m.Peer))
 		if err == nil { // members with an older version answer with an error, and delete the replicas after ten seconds
-			_, err = cl.askMember(ctx, cl.memberAddrInfo(id), o, wire.Request{Op: wire.OpDiscard, IDs: ids, After: index})
+			_, err = cl.askMember(ctx, cl.memberAddrInfo(id), o, request)
 		}
 		if err != nil {
 			mu.Lock()

@@ -189,6 +189,12 @@ func (pn *Pinner) UnpinContent(ctx context.Context, cl *Client, id content.ID, o
 	return pn.pins.UnpinContent(ctx, pinningClient{cl}, id, pinning.UnpinOrder(o))
 }
 
+// UnpinCurrentVersion answers a request for NAME#ID if that is the current version. The one before becomes current. If there
+// is none, the name is unpinned.
+func (pn *Pinner) UnpinCurrentVersion(ctx context.Context, cl *Client, name share.Name, expect Expect, o UnpinOrder) (*Unpinned, error) {
+	return pn.pins.UnpinCurrentVersion(ctx, pinningClient{cl}, name, expect, pinning.UnpinOrder(o))
+}
+
 // DeleteEarlierVersion answers a request for NAME#ID if that is not the current version. It returns unknown if there is no
 // such version.
 func (pn *Pinner) DeleteEarlierVersion(ctx context.Context, g Known, what share.What, unknown error, o UnpinOrder) (*Unpinned, error) {

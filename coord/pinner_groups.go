@@ -54,6 +54,16 @@ func (cl pinningClient) Members(ctx context.Context, mode wire.ReadMode) ([]Memb
 	return members, err
 }
 
+func (cl pinningClient) DiscardVersion(ctx context.Context, d pinning.VersionDiscard) (silent []Peer, err error) {
+	request := wire.Request{Op: wire.OpDiscard, Lookup: d.Name.Lookup(), After: d.After}
+	if d.IsDelayed {
+		request.Later = d.IDs
+	} else {
+		request.IDs = d.IDs
+	}
+	return cl.askAllToDiscard(ctx, request)
+}
+
 func (cl pinningClient) HasLeft(device Peer) (hasLeft bool) {
 	cl.viewOwnState(func(s *pinset.State) {
 		removal, isRemoved := s.Tombstone(device)

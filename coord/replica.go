@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/coord/internal/pinning"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
@@ -23,7 +24,18 @@ func (g *Group) runReplicatorAndJudge(ctx context.Context, n *raftnode.Node) err
 	if g.c.copies == nil {
 		return nil
 	}
-	r := replica.Open(ctx, replica.Config{Group: g.id, Dir: g.dir, Self: g.c.selfPeer(), Raft: n, Copies: g.c.copies, Scrub: g.c.scrubPeriod(), Regret: g.c.regret, Member: replicaMember{g}, Log: g.log})
+	r := replica.Open(ctx, replica.Config{
+		Group:        g.id,
+		Dir:          g.dir,
+		Self:         g.c.selfPeer(),
+		Raft:         n,
+		Copies:       g.c.copies,
+		Scrub:        g.c.scrubPeriod(),
+		Regret:       g.c.regret,
+		Member:       replicaMember{g},
+		IsSecondName: pinning.IsSecondName,
+		Log:          g.log,
+	})
 	if r == nil {
 		return nil
 	}
@@ -121,7 +133,7 @@ func (c *Coord) updateQuota() {
 }
 
 // bytesOutsideCapacity returns the size of replicas that do not count against the capacity: those for groups that
-// this peer is no longer in, and old versions that stay until the new ones are replicated.
+// this peer is no longer in, and versions that wait for other members to take them.
 func (c *Coord) bytesOutsideCapacity() (bytes int64) {
 	in := map[GroupID]bool{}
 	for _, g := range c.Groups() {

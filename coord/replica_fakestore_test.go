@@ -113,7 +113,7 @@ func (s *fakeStore) Hold(ctx context.Context, id content.ID, o share.HoldOptions
 	if id == s.addsNothing {
 		o.Size = 0
 	}
-	if s.quota > 0 && s.used()+o.Size > s.quota {
+	if s.quota > 0 && s.used()+o.Size > s.quota+o.Overdraft {
 		s.mu.Unlock()
 		return share.Held{}, share.ErrOverQuota
 	}
@@ -144,7 +144,7 @@ func (s *fakeStore) Hold(ctx context.Context, id content.ID, o share.HoldOptions
 		return share.Held{}, share.ErrNoSpace
 	case s.readOnly:
 		return share.Held{}, &fs.PathError{Op: "mkdir", Path: "store", Err: errors.ErrUnsupported}
-	case s.quota > 0 && s.used()+o.Size > s.quota:
+	case s.quota > 0 && s.used()+o.Size > s.quota+o.Overdraft:
 		return share.Held{}, share.ErrOverQuota
 	}
 	x := share.Held{ID: id, Kind: o.Kind, Size: o.Size, Files: 1, Bytes: o.Size, Verified: time.Now()}

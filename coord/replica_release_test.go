@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/p2pshare/p2pshare/coord/internal/replica"
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -155,6 +154,9 @@ func (s *fakeStore) lose(id content.ID) {
 	s.rotten[id] = true
 }
 
+// releaseWait is long enough for a member to check twice which replicas it can delete.
+const releaseWait = 10 * time.Second
+
 func TestReplicaSurvivesQuickRepin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3)
@@ -164,12 +166,12 @@ func TestReplicaSurvivesQuickRepin(t *testing.T) {
 		if _, err := cl.Unpin(t.Context(), "nfilm", ExpectAny); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(replica.RegretSoon / 2)
+		time.Sleep(releaseWait / 2)
 		if _, err := cl.Pin(t.Context(), pinOf("film")); err != nil {
 			t.Fatal(err)
 		}
 		w.awaitHealthy(0, id, "the copies count again")
-		time.Sleep(2 * replica.RegretSoon)
+		time.Sleep(2 * releaseWait)
 		if got := w.holders(film); len(got) != 3 {
 			t.Errorf("the film is at %v, want all", got)
 		}

@@ -322,7 +322,7 @@ func (g server) answerStatus(n *raftnode.Node, origin requestOrigin) (wire.Answe
 	if r := g.replicator.Load(); r != nil {
 		st.DiskBroken = !st.DiskAway && r.HasProblem(report.ProblemDisk)
 		state := n.FSM.Clone()
-		st.Cramped = r.ListCramped(state)
+		st.Displaced = r.ListDisplacingNames(state)
 		st.Damaged = r.ListDamagedNames(state)
 	}
 	if l := n.Leader(); l != "" {

@@ -29,6 +29,7 @@ func (g server) answerReplicaQuery(n *raftnode.Node, origin requestOrigin, r wir
 		return a, nil
 	}
 	a.CopiesVersions = a.KeepsVersions
+	a.KeepsFirst = a.KeepsVersions
 	q := replicaQuery{Request: r, c: g.c, replicator: g.replicator.Load(), usage: g.c.copies.Store.Usage(), isBehind: applied < r.After}
 	q.state, q.plan = n.Plan()
 	if q.usage.Free >= 0 {
@@ -41,7 +42,9 @@ func (g server) answerReplicaQuery(n *raftnode.Node, origin requestOrigin, r wir
 		a.Versions, a.DamagedVersions = q.replicator.ListVersionsByHealth(q.state, r.Lookup)
 		a.Declined = q.replicator.ListDeclined(r.Lookup)
 		a.Deleted = q.replicator.ListDeleted(r.Lookup)
-		a.Cramped = q.replicator.IsCramped(q.plan, r.Lookup, g.c.Capacity())
+		a.FirstDeleted = q.replicator.IsFirstDeleted(r.Lookup, q.state.History(r.Lookup))
+		current, _ := q.state.Resolve(r.Lookup)
+		a.Displaced, a.MakingRoom = q.replicator.ListDisplacedBy(current.ID)
 	}
 	if _, isMember := q.state.Member(origin.peer); q.replicator != nil && r.Offers && isMember {
 		q.replicator.ReviewSoon(r.Lookup)
@@ -78,6 +81,7 @@ func (q replicaQuery) describeHolding(id content.ID) Holding {
 		q.replicator.AddDiskState(&x, q.state, pin, q.usage.Free)
 		return x
 	}
+	x.KeepsFirst = true
 	x.AwaitsAttrs = pin.Kind == KindDir && (q.isBehind || q.replicator.AwaitsAttrs(pin))
 	if q.After == 0 { // the caller knows no pin
 		x.LastSource = q.replicator.LastSource(id)
@@ -100,9 +104,9 @@ func (c *Coord) sharesInPlace(id content.ID) (isShared, isKnown bool) {
 	return isShared, err == nil
 }
 
-// discardReplicas deletes this member's replicas of content that was unpinned.
+// discardReplicas deletes this member's replicas of content that was unpinned, or of a version that a person has named.
 func (g server) discardReplicas(ctx context.Context, n *raftnode.Node, origin requestOrigin, r wire.Request) (a wire.Answer, err error) {
-	if len(r.IDs) > wire.PageMax {
+	if len(r.IDs)+len(r.Later) > wire.PageMax {
 		return a, wire.Errorf(wire.WordInvalid, "at most %d IDs in one request", wire.PageMax)
 	}
 	var isAdmin bool
@@ -114,7 +118,8 @@ func (g server) discardReplicas(ctx context.Context, n *raftnode.Node, origin re
 		err = n.AwaitIndex(ctx, r.After)
 	}
 	if c := g.replicator.Load(); err == nil && c != nil {
-		c.Discard(r.IDs, isAdmin)
+		c.Discard(r.IDs, replica.Discard{Lookup: r.Lookup, Removal: r.After, ByAdmin: isAdmin})
+		c.Discard(r.Later, replica.Discard{Lookup: r.Lookup, ByAdmin: isAdmin, IsDelayed: true})
 	}
 	return a, err
 }

@@ -83,8 +83,10 @@ type Status struct {
 	DiskAway bool   `json:"disk_away,omitempty"` // the disk with this member's replicas is not mounted
 	// DiskBroken means that the disk with this member's replicas is mounted, but fails or is read-only.
 	DiskBroken bool `json:"disk_broken,omitempty"`
-	// Cramped has the lookup forms of some names whose last earlier version this member has deleted for room.
+	// Cramped has the lookup forms of some names whose last earlier version a member of release 0.4.0 has deleted for room.
 	Cramped []string `json:"cramped,omitempty"`
+	// Displaced has some names of which this member has lately deleted an earlier version, to make room for a newer one.
+	Displaced []string `json:"displaced,omitempty"`
 	// Damaged has the lookup forms of some names of which this member has a damaged earlier version.
 	Damaged []string `json:"damaged,omitempty"`
 }

@@ -99,6 +99,16 @@ type Holding struct {
 	// Volunteers means that the member tries to store a directory although the plan has no room for it. The plan counts
 	// its whole size, but the member may have most of the files already.
 	Volunteers bool `json:"volunteers,omitempty"`
+	// KeepsFirst means that the member is newer than 0.4.0, and so keeps the first version of each name.
+	KeepsFirst bool `json:"keeps_first,omitempty"`
+	// RoomTakenBy is set with ProblemRoom if the content would fit without the earlier versions of names.
+	RoomTakenBy RoomTaker `json:"room_taken_by,omitzero"`
+}
+
+// RoomTaker is the name whose earlier versions take the most room on a member.
+type RoomTaker struct {
+	Name string `json:"name"`
+	By   Peer   `json:"by"` // peer that pinned the newest of these versions
 }
 
 // VerifiedAt returns the time of the last complete verification, zero if the replica is not complete.
@@ -144,6 +154,9 @@ type PinHealth struct {
 	DiskFull Peer    // a planned holder whose disk has no space; "" if none
 
 	DiskBroken Peer // a planned holder whose disk fails, is read-only or is not mounted; "" if none
+
+	FullOfVersions Peer      // a planned holder that would have room without earlier versions; "" if none
+	RoomTakenBy    RoomTaker // on FullOfVersions
 }
 
 func (h PinHealth) String() string {

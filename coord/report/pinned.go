@@ -55,6 +55,10 @@ type Replacement struct {
 	KeepsVersions bool `json:"keeps_versions,omitempty"`
 	// true: all holders also keep a version a month for a year, while they have space
 	KeepsYear bool `json:"keeps_year,omitempty"`
+	// true: all holders also keep the first version, and delete others for space only when this name gets a new one
+	KeepsFirst bool `json:"keeps_first,omitempty"`
+	// earlier versions of the name that members delete, or have deleted, to make room for this one
+	Displaced []Displaced `json:"displaced,omitempty"`
 	// true: no holder that is online has space for an earlier version beside this one
 	Cramped bool `json:"cramped,omitempty"`
 	// dates of the earlier versions that the members that are online have deleted for room during the request
@@ -128,4 +132,11 @@ type Unpinned struct {
 	Silent      []Peer               // members that did not answer, and delete their replicas later
 	IsEarlier   bool                 // an earlier version was deleted, and the name stays pinned
 	EarlierStay bool                 // earlier versions stay for a day despite Now, because this peer is no admin
+
+	Current Binding // the earlier version that has become the current one again; zero: none
+	// Later means that the named version is not deleted at once. It goes after a day if Current is set, and otherwise when the
+	// current version has its copies.
+	Later bool
+	// Keeping are members of earlier releases, which keep the named version like any other earlier one.
+	Keeping []Peer
 }

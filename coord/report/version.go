@@ -2,6 +2,7 @@ package report
 
 import (
 	"slices"
+	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -15,7 +16,8 @@ type Version struct {
 	Damaged  []Peer `json:"damaged,omitempty"`  // members that are online, and have a damaged replica of this earlier version
 
 	IsCurrent bool `json:"is_current,omitempty"` // the name is bound to this version
-	IsRemoved bool `json:"is_removed,omitempty"` // the name was unpinned later, so the members delete this version
+	IsRemoved bool `json:"is_removed,omitempty"` // the name or this version was unpinned, so the members delete it
+	IsFirst   bool `json:"is_first,omitempty"`   // it is the first version of the name, which stays until a person removes it
 }
 
 // IsDamaged reports whether the members that are online have only damaged replicas. They still serve the intact files.
@@ -34,10 +36,25 @@ type Versions struct {
 	Outdated []Peer
 	// Copying are members that are newer than 0.3.0. Only they copy and repair earlier versions, and keep one a month for a year.
 	Copying []Peer
-	Cramped []Peer // members that have room for the current version, but for no earlier one
+	// Keeping are members that are newer than 0.4.0. Only they keep the first version, and delete none for another name's pin.
+	Keeping []Peer
+	Cramped []Peer // members of release 0.4.0 that have room for the current version, but for no earlier one
+	// Displaced are the earlier versions that members delete, or have deleted, to make room for the current one.
+	Displaced []Displaced
+	// IsMakingRoom is true if a member has the current version, and has not chosen yet which ones it displaces.
+	IsMakingRoom bool
+	// IsFirstDeleted is true if a person has deleted the first version. No other one takes its place.
+	IsFirstDeleted bool
 	// Declined has for each member the versions that it has deleted or does not copy, usually for lack of room.
 	Declined map[Peer][]content.ID
 	Freshness
+}
+
+// Displaced is an earlier version that has made room for a newer one of its name.
+type Displaced struct {
+	Date    time.Time  `json:"date"` // time at which the version was pinned
+	ID      content.ID `json:"id"`
+	Members []Peer     `json:"members,omitempty"` // members that delete their copies, or have done so
 }
 
 // LacksRoom reports whether the members that have answered keep no earlier version for lack of room, now or in a moment.

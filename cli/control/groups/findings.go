@@ -42,6 +42,9 @@ func judgeGroup(g *GroupStatus, pins weakPins) (findings []api.Finding) {
 	if len(pins.cramped) > 0 {
 		add(finding.PinsCramped.Because(namePins(pins.cramped)), nil)
 	}
+	if len(pins.displaced) > 0 {
+		add(finding.VersionsDisplaced.Because(namePins(pins.displaced)), nil)
+	}
 	if len(pins.damaged) > 0 {
 		add(finding.VersionsDamaged.Because(namePins(pins.damaged)), nil)
 	}
@@ -127,6 +130,7 @@ func (m GroupMember) DiskProblem() (problem, remedy, key string) {
 type weakPins struct {
 	lost, short []weakPin
 	cramped     []weakPin // these lack only their earlier versions
+	displaced   []weakPin // these have lately lost an earlier version to a newer one
 	damaged     []weakPin // these have an earlier version with only damaged replicas
 	isUnknown   bool      // the leader has not answered
 	found       time.Time
@@ -186,7 +190,10 @@ func (s *Server) findWeakPins(ctx context.Context, g coord.Known, state *GroupSt
 	}
 	weak.cramped = s.confirmReported(ctx, g, state.cramped, coord.Versions.LacksRoom)
 	weak.damaged = s.confirmReported(ctx, g, state.damaged, hasDamagedVersion)
-	s.revealSealedNames(ctx, g, weak.lost, weak.short, weak.cramped, weak.damaged)
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(state.displaced))) {
+		weak.displaced = append(weak.displaced, weakPin{name: share.Escape(name)})
+	}
+	s.revealSealedNames(ctx, g, weak.lost, weak.short, weak.cramped, weak.displaced, weak.damaged)
 	weak.found = time.Now()
 	s.weak.Store(g.ID, weak)
 	return weak

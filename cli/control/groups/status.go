@@ -50,9 +50,10 @@ type GroupStatus struct {
 
 	LedElsewhere bool `json:"-"` // true: other members have a leader, but this peer has none
 
-	isPair  bool     // see the function isPair
-	cramped []string // see coord.Status.Cramped
-	damaged []string // see coord.Status.Damaged
+	isPair    bool     // see the function isPair
+	cramped   []string // see coord.Status.Cramped
+	displaced []string // see coord.Status.Displaced
+	damaged   []string // see coord.Status.Damaged
 }
 
 // GroupMember is one member of a group, as in GroupStatus.
@@ -168,6 +169,7 @@ func (s *Server) pollMembers(ctx context.Context, g coord.Known) *GroupStatus {
 	line.addMembers(members, answered, coord.Peer(s.cfg.Node.ID().String()), stopped)
 	for _, own := range answered {
 		line.cramped = append(line.cramped, own.Cramped...)
+		line.displaced = append(line.displaced, own.Displaced...)
 		line.damaged = append(line.damaged, own.Damaged...)
 	}
 	line.addAliases(s.cfg.Aliases.All())

@@ -46,7 +46,8 @@ type PinVersion struct {
 
 	Current    bool `json:"current,omitempty"`    // true: the name was pinned last with this version
 	Incomplete bool `json:"incomplete,omitempty"` // true: no member that is online has a complete replica
-	Leaving    bool `json:"leaving,omitempty"`    // true: the name was unpinned, so the members delete this version within a day
+	Leaving    bool `json:"leaving,omitempty"`    // true: the name or this version was unpinned, so the members delete it within a day
+	First      bool `json:"first,omitempty"`      // true: it is the first version of the name, which stays until a person removes it
 
 	Sealed *SealedPin `json:"sealed,omitempty"` // the file or directory of a sealed version that this peer can open; id, kind and size describe what the members see
 }
@@ -101,7 +102,7 @@ func (s *Server) readPinVersions(ctx context.Context, g coord.Known, cl *coord.C
 	opened := s.openSealedVersions(ctx, g, pin, all.List)
 	for _, v := range all.List {
 		line := PinVersion{Date: time.UnixMilli(v.At).UTC(), By: v.By, ID: v.ID, Kind: share.Kind(v.Kind.String()), Size: v.Size, Damaged: v.Damaged,
-			Copies: append([]coord.Peer{}, v.Copies...), Current: v.IsCurrent, Incomplete: len(v.Copies) == 0, Leaving: v.IsRemoved, Sealed: opened[v.ID]}
+			Copies: append([]coord.Peer{}, v.Copies...), Current: v.IsCurrent, Incomplete: len(v.Copies) == 0, Leaving: v.IsRemoved, First: v.IsFirst, Sealed: opened[v.ID]}
 		if line.Sealed != nil {
 			result.Name = string(line.Sealed.Name)
 		}

@@ -52,6 +52,9 @@ var (
 	PinsCramped = declare(Kind{area: AreaGroup, key: "group.pins_cramped", weight: api.Warn,
 		text:   "there is no room for an earlier version of {cause}",
 		remedy: "on a member that stores it, free the disk or raise the capacity: p2pshare group set --capacity SIZE"})
+	VersionsDisplaced = declare(Kind{area: AreaGroup, key: "group.versions_displaced", weight: api.Warn,
+		text:   "earlier versions of {cause} were deleted to make room for newer ones",
+		remedy: "to keep more, raise the capacity of the members that store it: p2pshare group set --capacity SIZE"})
 	VersionsDamaged = declare(Kind{area: AreaGroup, key: "group.versions_damaged", weight: api.Warn,
 		text:   "an earlier version of {cause} is damaged, and no member that is online has all of it",
 		remedy: "p2pshare pins NAME shows which; start a member that has it, or get the files that you need and then run p2pshare unpin NAME#ID"})

@@ -3,6 +3,7 @@ package grouping
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
@@ -12,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -64,6 +66,7 @@ func noteReplacement(con *console.Console, d *groups.Pinned) {
 	}
 	noteKept(con, d)
 	noteFormerReaders(con, d)
+	warnOfDisplaced(con, d)
 	if d.Replaced.IsZero() {
 		return
 	}
@@ -75,7 +78,8 @@ func noteReplacement(con *console.Console, d *groups.Pinned) {
 		con.PrintNote("%s runs an older p2pshare, which may delete the previous version at once; update it to keep versions", readMemberNames(con).nameMember(member))
 	}
 	removesReader := d.Sealed != nil && len(d.Sealed.Removed) > 0 // the reader can still open the previous version
-	if !removesReader && !d.Cramped {
+	isDisplaced := slices.ContainsFunc(d.Displaced, func(v report.Displaced) bool { return v.ID == d.Replaced })
+	if !removesReader && !d.Cramped && !isDisplaced {
 		con.PrintNote("while a member has the previous version, to go back: p2pshare pin %s --replace --group %s",
 			fault.QuoteForShell(namePreviousVersion(d)), fault.QuoteForShell(d.Group))
 	}

@@ -1,6 +1,7 @@
 package grouping
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/p2pshare/p2pshare/cli/control/groups"
@@ -18,10 +19,12 @@ func UnpinCommand(con *console.Console) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "unpin WHAT",
 		Short: "Remove a name, or a file with all its names, from the group",
-		Long: `Members keep their copies for a day, unless they need the space. Until then, pinning
-the file again, by its ID or its name, brings them back. --now deletes them at once,
-and for an admin also all earlier versions. With NAME#ID from p2pshare pins NAME, an
-admin deletes one earlier version.
+		Long: `Members keep their copies for a day, unless another pin needs the space. If the name is
+pinned again by then, it keeps its versions. --now deletes the copies at once, and for
+an admin also all earlier versions.
+
+NAME#ID from p2pshare pins NAME removes only that version. If it is the current one, the
+one before becomes current. Only an admin can delete an earlier one.
 
 In a terminal, the command asks before it removes another device's name. It prints which
 other members have pinned the same file, because they may rely on these copies.`,
@@ -33,12 +36,16 @@ other members have pinned the same file, because they may rely on these copies.`
 				if err != nil {
 					return markUnknownIfDaemonStopped(err, "p2pshare pins")
 				}
-				if done.IsEarlier {
+				if done.IsEarlier && !done.Later {
 					con.PrintResult(done, "deleted  %s  in %s", share.Escape(done.What), share.Escape(done.Group))
 				} else {
 					con.PrintResult(done, "unpinned  %s  in %s%s", share.Escape(done.What), share.Escape(done.Group), con.Detail(" at log index %d", done.Index))
 				}
-				if !con.JSON {
+				switch {
+				case con.JSON:
+				case done.Current != nil:
+					noteWayBack(con, done, req.Now)
+				default:
 					noteUnpinned(con, done, req.Now)
 				}
 				return nil
@@ -65,9 +72,38 @@ func unpinOrAsk(ctx context.Context, con *console.Console, use *connect.Session,
 	return use.Unpin(ctx, req)
 }
 
-func noteUnpinned(con *console.Console, d *groups.Unpinned, now bool) {
+// noteWayBack says which version is the current one now, and what becomes of the removed one.
+func noteWayBack(con *console.Console, d *groups.Unpinned, now bool) {
+	con.PrintInfo("current  %s  of %s", share.Escape(cmp.Or(d.Current.What, d.Current.ID.Short())), formatVersionDate(d.Current.Date))
+	noteOtherPinners(con, d)
+
+	what := fault.QuoteForShell(d.What)
+	group := fault.QuoteForShell(d.Group)
+	switch {
+	case d.Later && now:
+		con.PrintNote("the unpinned version goes after a day; an admin can delete it at once: p2pshare unpin %s --group %s", what, group)
+	case d.Later:
+		con.PrintNote("the unpinned version goes after a day; to pin it again: p2pshare pin %s --replace --group %s", what, group)
+	}
+
+	if len(d.Keeping) > 0 {
+		con.PrintNote("an older p2pshare on %s keeps it longer; an admin can delete it there: p2pshare unpin %s --group %s", readMemberNames(con).nameMembers(d.Keeping), what, group)
+	}
+	if len(d.Silent) > 0 {
+		con.PrintNote("%s did not answer, and may still have this version: an admin can repeat the command when they are online", human.Plural(len(d.Silent), "member"))
+	}
+}
+
+func noteOtherPinners(con *console.Console, d *groups.Unpinned) {
 	if d.Others != "" {
 		con.PrintNote("also pinned by %s, who may rely on the copies", readMemberNames(con).wordSentence(d.Sentences.Find(d.Others)))
+	}
+}
+
+func noteUnpinned(con *console.Console, d *groups.Unpinned, now bool) {
+	noteOtherPinners(con, d)
+	if d.Later {
+		con.PrintNote("it is the only version with copies, so the members delete it when the current one has its own")
 	}
 	if d.EarlierStay {
 		con.PrintNote("its earlier versions go after a day; only an admin can delete them at once")
@@ -79,6 +115,6 @@ func noteUnpinned(con *console.Console, d *groups.Unpinned, now bool) {
 	case !now:
 		con.PrintNote("members keep their copies for a day if they have space; to pin it again: p2pshare pin %s", d.ID)
 	case len(d.Silent) > 0:
-		con.PrintNote("%s did not answer: their copies are deleted when they are online again, after a day at the latest", human.Plural(len(d.Silent), "member"))
+		con.PrintNote("%s did not answer: their copies are deleted when they are online again, after a day at the latest, unless the name is pinned again", human.Plural(len(d.Silent), "member"))
 	}
 }

@@ -7,15 +7,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"github.com/p2pshare/p2pshare/cli/control/groups"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/spf13/cobra"
 )
 
 // listVersions runs p2pshare pins NAME.
@@ -95,6 +95,9 @@ func versionRow(v groups.PinVersion, names memberNames) []string {
 	if v.Current {
 		facts = append(facts, "current")
 	}
+	if v.First && !v.Current && !v.Leaving {
+		facts = append(facts, "first, so it stays")
+	}
 	if v.Incomplete {
 		facts = append(facts, names.style.Red("incomplete")+": no member that is online has all of it")
 	} else {
@@ -134,17 +137,35 @@ func earlierVersionText(v groups.PinVersion) string {
 // noteRetention says which earlier versions of a replaced name stay.
 func noteRetention(con *console.Console, d *groups.Pinned) {
 	for _, date := range d.Evicted {
-		con.PrintWarning("the members that are online have deleted the version of %s for lack of room", formatVersionDate(date))
+		if !slices.ContainsFunc(d.Displaced, func(v report.Displaced) bool { return v.Date.Equal(date) }) {
+			con.PrintOnStderr("warning: the members that are online have deleted the version of %s for lack of room", formatVersionDate(date))
+		}
 	}
+
 	rule := "one version a day for a week, and one a week for a month"
 	if d.KeepsYear {
 		rule = "one version a day for a week, one a week for five weeks, and one a month for a year"
 	}
+	list := "p2pshare pins " + fault.QuoteForShell(nameForUser(d)) + " --group " + fault.QuoteForShell(d.Group)
 	switch {
 	case d.Cramped:
 		con.PrintOnStderr("warning: there is no room for an earlier version of %s on the members that are online, so they keep only this one; raise the capacity of those that store it: p2pshare group set --capacity SIZE",
 			share.Escape(nameForUser(d)))
+	case d.KeepsVersions && d.KeepsFirst:
+		con.PrintNote("members keep the first version, and while new ones have room, %s: %s", rule, list)
 	case d.KeepsVersions:
-		con.PrintNote("while they have room, members keep %s: p2pshare pins %s --group %s", rule, fault.QuoteForShell(nameForUser(d)), fault.QuoteForShell(d.Group))
+		con.PrintNote("while they have room, members keep %s: %s", rule, list)
+	}
+}
+
+// warnOfDisplaced names the versions that have made room, also with --quiet.
+func warnOfDisplaced(con *console.Console, d *groups.Pinned) {
+	for _, v := range d.Displaced {
+		verb := "deletes"
+		if len(v.Members) > 1 {
+			verb = "delete"
+		}
+		con.PrintOnStderr("warning: to make room for this version, %s %s the version of %s (%s) of %s",
+			readMemberNames(con).nameMembers(v.Members), verb, formatVersionDate(v.Date), v.ID.Short(), share.Escape(nameForUser(d)))
 	}
 }

@@ -21,10 +21,12 @@
 //	          otherpath.go  tells folders of the same name apart     origins.go
 //	          kept.go       keeps a version under a second name      secondname.go
 //	          health.go     describes the replicas
-//	Complete  wait.go       waits for proved replicas                waitstep.go, evicted.go
+//	Complete  wait.go       waits for proved replicas                waitstep.go
+//	          retention.go  which versions stay?
 //	          original.go   may the user delete the original?        verdict.go
 //	Run       owned.go      looks after pins without copies          duty.go
 //	          renew.go      pins the new state of changed files
 //	          records.go    ends the records that no pin needs
-//	Unpin     unpin.go      removes names and earlier versions       precautions.go
+//	Unpin     unpin.go      removes names                            precautions.go
+//	          unpinversion.go removes one version
 package pinning

@@ -8,6 +8,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/replica"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/coord/report"
+	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
@@ -49,6 +50,7 @@ func pollExpectedHealth(ctx context.Context, cl Client, p report.Pin) (_ report.
 
 func (job *Job) setHealth(p report.Pin, h report.PinHealth, anyStoresNothing bool) {
 	job.Holders = append([]report.Peer{}, p.Holders...)
+	job.checks.copies = p.Copies
 	job.State = h.String()
 	job.Verified = h.Verified
 	job.Wanted = h.Wanted
@@ -60,6 +62,9 @@ func (job *Job) setHealth(p report.Pin, h report.PinHealth, anyStoresNothing boo
 // SuggestRemedy returns what the user can do for a pin that does not get its replicas automatically. anyStoresNothing is true if
 // some member is set to store no replicas.
 func SuggestRemedy(p report.Pin, h report.PinHealth, anyStoresNothing bool) (_ sharereport.Sentence, key string) {
+	if h.FullOfVersions != "" && h.Health != report.HealthCopying {
+		return sharereport.Sentencef("%s: %s", describeRoomTaker(h), suggestFreeingRoom(h)), "pin.room"
+	}
 	if h.DiskFull != "" {
 		member := sharereport.MentionMember(string(h.DiskFull))
 		return sharereport.Sentencef("free space on the disk of %s (replication then continues automatically), or invite another member", member), "group.disk_full"
@@ -70,6 +75,20 @@ func SuggestRemedy(p report.Pin, h report.PinHealth, anyStoresNothing bool) (_ s
 	}
 	text, key := suggestGroupRemedy(p, h, anyStoresNothing)
 	return sharereport.Sentencef("%s", text), key
+}
+
+// describeRoomTaker says whose earlier versions keep a pin from a member.
+func describeRoomTaker(h report.PinHealth) sharereport.Sentence {
+	return sharereport.Sentencef("earlier versions of \"%s\", pinned by %s, take the room on %s", share.Escape(h.RoomTakenBy.Name),
+		sharereport.MentionMember(string(h.RoomTakenBy.By)), sharereport.MentionMember(string(h.FullOfVersions)))
+}
+
+func suggestFreeingRoom(h report.PinHealth) string {
+	const deleteVersions = "p2pshare pins NAME lists them, and an admin deletes one with p2pshare unpin NAME#ID"
+	if h.DiskFull == h.FullOfVersions {
+		return deleteVersions + "; or free that disk"
+	}
+	return deleteVersions + "; or raise the capacity there: p2pshare group set --capacity SIZE"
 }
 
 // suggestGroupRemedy is SuggestRemedy for a pin whose holders have working disks.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/coord/report"
@@ -243,25 +242,9 @@ func (job *Job) Complete(ctx context.Context) error {
 
 	if job.order.Wait || !job.order.Brief {
 		job.readRetention(ctx)
-		job.recordVerdict()
+		job.recordVerdict(ctx)
 	}
 	return nil
-}
-
-// readRetention asks which earlier versions stay. Only after the wait for replicas, the members know how much a directory adds.
-func (job *Job) readRetention(ctx context.Context) {
-	if job.Replaced.IsZero() {
-		return
-	}
-	versions, err := job.client.GlanceAtVersions(ctx, share.Name(job.Name))
-	if err != nil {
-		return // nothing is promised then
-	}
-
-	mayBeOld := func(holder report.Peer) bool { return !slices.Contains(versions.Copying, holder) }
-	job.KeepsYear = len(job.Holders) > 0 && !slices.ContainsFunc(job.Holders, mayBeOld)
-	job.Cramped = versions.LacksRoom()
-	job.Evicted = ListEvicted(job.before, versions)
 }
 
 // Close hands the pin over to Pinner.Run. It must be called even if ctx has ended.

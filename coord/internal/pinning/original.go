@@ -19,13 +19,18 @@ import (
 // originalChecks are the facts about an original that the answer has no fields for.
 type originalChecks struct {
 	proved       *report.Proved // nil: the members were not asked
+	copies       []report.Peer  // members with a verified replica
 	hasSettled   bool
 	isUncompared bool
 }
 
 // recordVerdict completes the answer after all checks.
-func (job *Job) recordVerdict() {
+func (job *Job) recordVerdict(ctx context.Context) {
 	f := job.listFacts()
+	if f.findReason() == report.ReasonSafe { // otherwise the members need not be asked
+		f.Permanence = job.findPermanence(ctx)
+	}
+
 	job.Verdict = JudgeOriginal(f)
 	job.InPlace = f.IsInPlace()
 	job.OnlyHere = f.IsOnlyHere()

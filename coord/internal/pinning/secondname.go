@@ -82,6 +82,12 @@ func ParseSecondName(name string) (_ SecondName, ok bool) {
 	return SecondName{share.Name(match[1]), match[2]}, true
 }
 
+// IsSecondName reports whether a name has the form of a second one.
+func IsSecondName(name string) bool {
+	_, ok := ParseSecondName(name)
+	return ok
+}
+
 // MainName returns false if the second name has only the beginning of it.
 func (n SecondName) MainName() (_ share.Name, ok bool) {
 	return n.base, n.base != "" && len(n.base) <= baseBytesMax

@@ -1,11 +1,9 @@
 package pinning
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/coord/report"
@@ -14,7 +12,7 @@ import (
 	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
-// This file removes names and earlier versions, unless they are the last version of another device.
+// This file removes names, unless they are the last version of another device.
 
 // UnpinOrder has the fields of UnpinOrder in package coord, which documents them.
 type UnpinOrder struct {
@@ -153,50 +151,6 @@ func listEarlierVersions(ctx context.Context, cl Client, names []string, last co
 		}
 	}
 	return ids
-}
-
-// DeleteEarlierVersion answers a request for NAME#ID if that is not the current version. It returns unknown if there is no
-// such version.
-func (pn *Pinner) DeleteEarlierVersion(ctx context.Context, g report.Known, what share.What, unknown error, order UnpinOrder) (*report.Unpinned, error) {
-	cl := pn.groups.Client(g.ID)
-	name := what.Name
-	versions, _ := cl.Versions(ctx, name) // empty after an error
-	var ids []content.ID
-	for _, v := range versions.List {
-		files, _ := pn.openVersion(ctx, describeEarlier(v, version{PinOptions: PinOptions{Name: name}})) // one that can't be opened has only its own ID
-		matches := strings.HasPrefix(v.ID.Hex(), what.Prefix) || (!files.ID.IsZero() && strings.HasPrefix(files.ID.Hex(), what.Prefix))
-		if matches && !v.IsCurrent && !slices.Contains(ids, v.ID) {
-			ids = append(ids, v.ID)
-		}
-	}
-	if len(ids) == 0 {
-		return nil, unknown
-	}
-	if err := pn.checkMayDelete(ctx, g, cl, versions, ids, order.What); err != nil {
-		return nil, err
-	}
-	silent, err := cl.Discard(ctx, ids, 0)
-	return &report.Unpinned{IsEarlier: true, Silent: silent}, err
-}
-
-// checkMayDelete returns an error if the members would not delete these earlier versions.
-func (pn *Pinner) checkMayDelete(ctx context.Context, g report.Known, cl Client, versions report.Versions, ids []content.ID, typed string) error {
-	typed = share.Escape(typed)
-	pins, err := cl.PinsOf(ctx, ids, wire.ReadFresh)
-	switch {
-	case err != nil:
-		return err
-	case len(pins) > 0:
-		other := cmp.Or(cmp.Or(pins[0].Names...), pins[0].ID.String())
-		return Errorf(share.ErrRefused, "%s is also pinned as %s", typed, share.Escape(other)).WithHint("first run p2pshare unpin %s", pn.cfg.Quote(other))
-	case !pn.isAdmin(ctx, cl):
-		forMembers := share.What{Name: share.Name(versions.List[0].Name), Prefix: ids[0].Short()} // an admin may not know a sealed name
-		return Errorf(share.ErrRefused, "%s is an earlier version, which only an admin can delete", typed).
-			WithHint("an admin can run p2pshare unpin %s --group %s", pn.cfg.Quote(forMembers.String()), pn.cfg.Quote(g.Name)).OfKind(kindDenied)
-	case HasNewestComplete(versions, ids):
-		return Errorf(share.ErrRefused, "%s is the newest version that has copies", typed).WithHint("wait until the current one has copies, or unpin the whole name")
-	}
-	return nil
 }
 
 // mentionOtherPinners lists the other peers that have pinned a content under these names.

@@ -16,6 +16,8 @@ type Facts struct {
 	IsSealed bool
 	Replaces bool // the request may replace a version, so its next run may replace this one
 
+	Permanence Permanence
+
 	Verified, Wanted int                  // numbers of replicas, according to the group
 	Proved           *report.Proved       // nil: the members were not asked for proofs, because they are still copying
 	HasNoHolder      bool                 // the group has planned no member for a replica
@@ -87,7 +89,7 @@ func (f Facts) findReason() report.Reason {
 		return report.ReasonUncompared
 	case f.HasSettled:
 		return report.ReasonTooFew
-	case f.Replaces:
+	case f.Replaces || f.Permanence != StaysAsFirst:
 		return report.ReasonReplaceable
 	case f.HasOtherReason:
 		return report.ReasonUnexplained
@@ -108,7 +110,7 @@ func (f Facts) explain(r report.Reason) (meaning, advice string) {
 		if path == "" {
 			return " are verified", ""
 		}
-		return " are verified: they match " + path, ""
+		return " are verified: they match " + path, f.Permanence.explain()
 	case report.ReasonEdited:
 		flags := "--replace"
 		if f.IsSealed { // without the flag, members could read the new version
@@ -136,6 +138,18 @@ func (f Facts) explain(r report.Reason) (meaning, advice string) {
 		return " are verified: keep your file, unless so few are enough for you", ""
 	}
 	return ", but the daemon has not confirmed that they can replace your file: keep it", ""
+}
+
+func (p Permanence) explain() (advice string) {
+	switch p {
+	case IsLater:
+		return "only the first version of a name stays for sure: keep your file, or rename it and pin it again"
+	case Unconfirmed:
+		return "only the first version of a name stays for sure, and a member does not answer whether this is the first: keep your file"
+	case HasOnlyOldPeers:
+		return "the other members with a copy run an older p2pshare, which may delete it when the name gets new versions: keep your file until one is updated"
+	}
+	return ""
 }
 
 // explainBeforeProofs returns the advice for a user who has not waited for the replicas.

@@ -147,6 +147,11 @@ func (w *Wait) countSufficient(p report.Pin) int {
 // ExplainTooFew returns the error for the step FailFew. remedy is what the user can do to get more replicas.
 func (w *Wait) ExplainTooFew(r Round, remedy string) error {
 	h := r.Health
+	if h.FullOfVersions != "" {
+		return Errorf(share.ErrNoSpace, "pinned, but only %d of %d replicas exist: %s", h.Verified, h.Wanted, describeRoomTaker(h)).
+			WithHint("%s", suggestFreeingRoom(h))
+	}
+
 	cause := share.ErrNoSpace
 	why := "no other member has room"
 	switch {

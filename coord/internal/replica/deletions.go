@@ -1,66 +1,78 @@
 package replica
 
 import (
-	"encoding/json"
-	"errors"
-	"io/fs"
-	"path/filepath"
 	"slices"
 
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
-	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
-// The log does not say which earlier versions an admin has deleted. So each member remembers that in a file. Otherwise it would
-// copy them back from a member that was offline.
+// The log does not say which earlier versions a person has deleted. So each member remembers that in a file. Otherwise it would
+// copy them back from a member that was offline, or protect another one as the first.
 const (
-	deletionsName     = "deleted-versions.json"
-	deletionsMax      = wire.PageMax // the oldest are forgotten
-	deletionsBytesMax = 4 << 20
+	deletionsName = "deleted-versions.json"
+	deletionsMax  = wire.PageMax // the oldest are forgotten
 )
 
 type deletion struct {
-	ID     content.ID `json:"id"`
+	ID     content.ID `json:"id"` // zero: another member has reported the deletion of the first version
 	Lookup string     `json:"lookup"`
 	Index  uint64     `json:"index"` // log index at the time of the deletion
+
+	IsDelayed bool `json:"is_delayed,omitempty"` // the replica stays for a day after it was replaced, for an undo
+	WasFirst  bool `json:"was_first,omitempty"`
 }
 
-func readDeletions(c Config) (list []deletion) {
-	err := osfile.ReadJSON(filepath.Join(c.Dir, deletionsName), deletionsBytesMax, &list)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		c.Log.Warn("reading the list of deleted versions failed: they may be copied again", "err", err)
-	}
-	return list
+// isUndone reports whether the name has had the content again since.
+func (d deletion) isUndone(history []pinset.Binding) bool {
+	return !d.ID.IsZero() && slices.ContainsFunc(history, func(b pinset.Binding) bool { return b.ID == d.ID && b.Index > d.Index })
 }
 
-// recordDeletion is called before a replica is deleted on request.
-func (r *Replicator) recordDeletion(id content.ID, f replicaFate) {
-	if !f.isEarlier || slices.Contains(r.ListDeleted(f.lookup), id) {
-		return
-	}
-	r.mu.Lock()
-	r.deletions = slices.Insert(r.deletions, 0, deletion{id, f.lookup, r.State.Index()})
-	r.deletions = r.deletions[:min(len(r.deletions), deletionsMax)]
-	data, _ := json.Marshal(r.deletions) // it has only strings and numbers
-	r.mu.Unlock()
-	if err := osfile.WriteFile(filepath.Join(r.Dir, deletionsName), data); err != nil {
-		r.Log.Warn("recording a deleted version failed: it may be copied again after a restart", "id", id, "err", err)
-	}
+// listDeletions returns the deletions of a name that still hold, newest first.
+func (r *Replicator) listDeletions(lookup string, history []pinset.Binding) []deletion {
+	return r.deletions.find(func(d deletion) bool { return d.Lookup == lookup && !d.isUndone(history) })
 }
 
 // ListDeleted returns the deleted versions of a name, except those that it has had again since.
 func (r *Replicator) ListDeleted(lookup string) (ids []content.ID) {
 	var history []pinset.Binding
 	r.Raft.FSM.View(func(s *pinset.State) { history = s.History(lookup) })
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, d := range r.deletions {
-		undoes := func(b pinset.Binding) bool { return b.ID == d.ID && b.Index > d.Index }
-		if d.Lookup == lookup && !slices.ContainsFunc(history, undoes) {
+	for _, d := range r.listDeletions(lookup, history) {
+		if !d.ID.IsZero() {
 			ids = append(ids, d.ID)
 		}
 	}
 	return ids
+}
+
+// IsFirstDeleted reports whether a person has deleted the first version of a name, since its history began.
+func (r *Replicator) IsFirstDeleted(lookup string, history []pinset.Binding) bool {
+	removal := findRemoval(history)
+	return slices.ContainsFunc(r.listDeletions(lookup, history), func(d deletion) bool { return d.WasFirst && d.Index >= removal.Index })
+}
+
+// forgetOutdatedDeletions must run before the state forgets the bindings that have outdated them.
+func (r *Replicator) forgetOutdatedDeletions() {
+	r.deletions.remove(func(d deletion) bool {
+		history := r.State.History(d.Lookup)
+		return d.isUndone(history) || (d.WasFirst && findRemoval(history).Index > d.Index)
+	})
+}
+
+// markDeleted sets the field isDeleted for the versions of a name, which are sorted newest first.
+func (r *Replicator) markDeleted(lookup string, history []pinset.Binding, versions []storedVersion) {
+	for _, d := range r.listDeletions(lookup, history) {
+		if slices.ContainsFunc(versions, func(v storedVersion) bool { return v.ID == d.ID && v.Index > d.Index }) {
+			continue // it was pinned again
+		}
+		for i, v := range versions {
+			versions[i].isDeleted = v.isDeleted || v.ID == d.ID
+		}
+	}
+}
+
+// isDeletedAtOnce is false for a deleted version that stays for its last day.
+func (r *Replicator) isDeletedAtOnce(lookup string, history []pinset.Binding, v storedVersion) bool {
+	return v.isDeleted && slices.ContainsFunc(r.listDeletions(lookup, history), func(d deletion) bool { return d.ID == v.ID && !d.IsDelayed })
 }

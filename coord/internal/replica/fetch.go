@@ -43,6 +43,7 @@ func (r *Replicator) startFetches(ctx context.Context) {
 			Adopt:        r.Member.Adopts() || r.Copies.isAdoptionPending(id),
 			Previous:     r.findPreviousVersion(r.State, id),
 			InBackground: isRepair(pin),
+			Overdraft:    r.chooseOverdraft(id),
 		}
 
 		fetchCtx, cancel := context.WithCancel(ctx)
@@ -79,7 +80,7 @@ func (r *Replicator) fetchReplica(ctx context.Context, pin pinset.Pin, o share.H
 	}
 
 	r.Copies.Refresh(pin.ID)
-	r.results <- fetchResult{pin.ID, err}
+	r.results <- fetchResult{pin.ID, o.Overdraft, err}
 }
 
 // watchProgress makes a download record its progress in m. The returned context ends when the download stalls.
@@ -122,8 +123,9 @@ func (r *Replicator) isAnyUntried(missing []content.ID) bool {
 }
 
 type fetchResult struct {
-	id  content.ID
-	err error
+	id        content.ID
+	overdraft int64
+	err       error
 }
 
 func (r *Replicator) collectFinishedFetches() {
@@ -155,25 +157,58 @@ func (r *Replicator) recordFetchResult(f fetchResult) {
 	r.setProblem(f.id, problem)
 }
 
+// A refusal says why a download has no room.
+type refusal struct {
+	isDiskFull bool // as opposed to the quota
+	taker      report.RoomTaker
+	state      storeState // at the time of the refusal
+}
+
+// storeState has all that can end a refusal. To measure the versions again for each retry would take seconds in a large store.
+type storeState struct {
+	used, quota, lent int64
+	index             uint64
+	spare, firsts     int // numbers of spare replicas, and of those among them that no pin displaces
+}
+
 // answerLackOfRoom returns the problem that remains of a download that did not fit.
 func (r *Replicator) answerLackOfRoom(f fetchResult) report.Problem {
-	pin, _ := r.State.Pin(f.id)
-	switch {
-	case r.Problem(f.id) == "" && r.copying.giveWay():
+	if r.Problem(f.id) == "" && r.copying.giveWay() {
 		return ""
+	}
+
+	usage := r.Copies.Store.Usage()
+	now := refusal{isDiskFull: !errors.Is(f.err, share.ErrOverQuota)}
+	now.state = storeState{usage.Used, usage.Quota, r.Copies.countLent(), r.State.Index(), len(r.spare), r.countSpareFirsts()}
+	r.mu.Lock()
+	last := r.refusals[f.id]
+	r.mu.Unlock()
+	if last.state == now.state && last.isDiskFull == now.isDiskFull {
+		return report.ProblemRoom
+	}
+
+	pin, _ := r.State.Pin(f.id)
+	missing := estimateMissingBytes(f.err, pin.Size, usage)
+	mayBorrow := !now.isDiskFull && missing > f.overdraft // otherwise the store grants no overdraft
+	switch {
 	case r.volunteered[f.id]:
 		r.decline(pin)
-	case r.Copies.requestRoom(f.err, pin.Size, time.Now()):
+	case r.Copies.requestRoom(missing, time.Now()):
 		return ""
+	case mayBorrow && r.lendRoom(f.id, missing):
+		delete(r.retries.tries, f.id)
+		return ""
+	default:
+		now.taker = r.findRoomTaker(missing)
 	}
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.diskFull[f.id] = !errors.Is(f.err, share.ErrOverQuota)
+	r.refusals[f.id] = now
 	return report.ProblemRoom
 }
 
-// AddDiskState sets the fields of x that say whether the disk is too full for a pin. free is in bytes. A new version of a
+// AddDiskState sets the fields of x that say why there is no room for a pin. free is in bytes. A new version of a
 // directory needs only what it adds, and that is unknown until its download is tried.
 func (r *Replicator) AddDiskState(x *report.Holding, state *pinset.State, pin pinset.Pin, free int64) {
 	if pin.Kind == pinset.KindDir && !r.findPreviousVersion(state, pin.ID).IsZero() {
@@ -183,7 +218,10 @@ func (r *Replicator) AddDiskState(x *report.Holding, state *pinset.State, pin pi
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	x.DiskFull = x.DiskFull || (x.Problem == report.ProblemRoom && r.diskFull[pin.ID])
+	if x.Problem == report.ProblemRoom {
+		x.DiskFull = x.DiskFull || r.refusals[pin.ID].isDiskFull
+		x.RoomTakenBy = r.refusals[pin.ID].taker
+	}
 }
 
 func classifyFetchError(err error) report.Problem {

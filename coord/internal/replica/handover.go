@@ -33,7 +33,7 @@ func (r *Replicator) handOverVersions(ctx context.Context, s *survey, wanted []r
 	isDone = true
 	for _, v := range s.listEarlierAt(r.Self) {
 		isWanted := slices.ContainsFunc(wanted, func(w report.Version) bool { return w.ID == v.ID })
-		lacksCopy := func(holder pinset.Peer) bool { return !s.hasCopy(holder, v.ID) }
+		lacksCopy := func(holder pinset.Peer) bool { return !s.hasLastingCopy(holder, v) }
 		failsProof := func(holder pinset.Peer) bool { return !r.requestVersionProof(ctx, holder, v) }
 		switch {
 		case s.isAnyHolderOffline(), isWanted && len(s.listTakers(v, r.Self)) > 0:
@@ -58,8 +58,7 @@ type move int
 
 const (
 	moved     move = iota - 1 // the holders have proved their copies
-	notMoving                 // this member is a holder, or the holders don't take the version
-	moving                    // it may exceed the capacity meanwhile
+	notMoving                 // this member is a holder, or the holders don't have the version
 	entrusted                 // this member is to store nothing, but keeps the version until the holders have it
 )
 
@@ -79,10 +78,8 @@ func (r *Replicator) judgeMove(lookup string, current pinset.Binding, id content
 		return moved
 	case r.storesNothing(r.State):
 		return entrusted
-	case isFinished:
-		return notMoving
 	}
-	return moving
+	return notMoving
 }
 
 func (r *Replicator) storesNothing(state *pinset.State) bool {
@@ -107,7 +104,7 @@ func (r *Replicator) ListEarlierCopies(ctx context.Context, member pinset.Peer) 
 		list = append(list, s.listLastRemains(member)...)
 		for _, v := range slices.DeleteFunc(s.listEarlierAt(member), s.isPinned) {
 			proves := func(other pinset.Peer) bool { return other != member && r.requestVersionProof(ctx, other, v) }
-			list = append(list, EarlierCopy{Version: v, IsLast: !slices.ContainsFunc(s.listCopies(v.ID), proves)})
+			list = append(list, EarlierCopy{Version: v, IsLast: !slices.ContainsFunc(s.listLastingCopies(v), proves)})
 		}
 	}
 	return list, ctx.Err()
@@ -120,7 +117,7 @@ func (r *Replicator) OfferEarlierCopies(ctx context.Context) (list []EarlierCopy
 		own := s.listEarlierAt(r.Self)
 		r.offerVersions(ctx, s, own)
 		for _, v := range slices.DeleteFunc(own, s.isPinned) {
-			isLast := len(slices.DeleteFunc(s.listCopies(v.ID), s.isLeaving)) == 0
+			isLast := len(slices.DeleteFunc(s.listLastingCopies(v), s.isLeaving)) == 0
 			isAwaited := len(s.listTakers(v, r.Self)) > 0 || (isLast && s.isAnyHolderOffline())
 			list = append(list, EarlierCopy{v, isLast, isAwaited})
 		}
@@ -146,7 +143,7 @@ func (r *Replicator) surveyNamesAt(ctx context.Context, member pinset.Peer) iter
 		surveyor := r.newSurveyor(plan)
 		labeled := r.Copies.listLabeledNames(r.Group)
 		for lookup := range state.ReplacedNames() {
-			if member == r.Self && !labeled[lookup] {
+			if r.IsSecondName(lookup) || (member == r.Self && !labeled[lookup]) {
 				continue
 			}
 			canAnswer := ctx.Err() == nil && slices.Contains(surveyor.online, member)

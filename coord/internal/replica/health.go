@@ -34,6 +34,10 @@ func HealthOf(p report.Pin, has map[pinset.Peer]report.Holding) report.PinHealth
 		if x.DiskFull && h.DiskFull == "" {
 			h.DiskFull = holder
 		}
+		if x.RoomTakenBy.Name != "" && h.FullOfVersions == "" {
+			h.FullOfVersions = holder
+			h.RoomTakenBy = x.RoomTakenBy
+		}
 		if x.Problem == report.ProblemDisk && h.DiskBroken == "" {
 			h.DiskBroken = holder
 		}
@@ -45,6 +49,7 @@ func HealthOf(p report.Pin, has map[pinset.Peer]report.Holding) report.PinHealth
 		h.Health = report.HealthOK
 		h.DiskFull = ""
 		h.DiskBroken = ""
+		h.FullOfVersions = ""
 	case len(p.Unknown) > 0 && (h.Verified == 0 || h.Verified+len(p.Unknown) >= h.Wanted):
 		h.Health = report.HealthUnknown
 	case downloading && (h.Verified > 0 || len(p.Absent) == 0):

@@ -22,16 +22,22 @@ func thinWithPinned(name nameStatus, earlier []storedVersion) []fate {
 		all[i].isSolid = true
 	}
 	name.isSafe = true // their pins protect them
-	return judgeVersions(name, all, time.Local)
+	return judgeVersions(name, all)
 }
 
 // judgePinnedVersions returns the fates of those of the given replicas that are pinned, and stay here only as earlier versions.
-func (r *Replicator) judgePinnedVersions(unplanned []content.ID, now time.Time) map[content.ID]replicaFate {
+func (r *Replicator) judgePinnedVersions(all shelf, unplanned []content.ID, now time.Time) map[content.ID]replicaFate {
 	if !slices.ContainsFunc(unplanned, r.isPinned) {
 		return nil
 	}
 	fates := map[content.ID]replicaFate{}
-	for lookup, versions := range r.fillShelf(unplanned) {
+	isUnplanned := map[content.ID]bool{}
+	for _, id := range unplanned {
+		isUnplanned[id] = true
+	}
+
+	for lookup, versions := range all {
+		versions = slices.DeleteFunc(slices.Clone(versions), func(v storedVersion) bool { return !isUnplanned[v.ID] })
 		current, isBound := r.State.Resolve(lookup)
 		history := r.State.History(lookup)
 		if !isBound || len(history) == 1 {
@@ -49,7 +55,6 @@ func (r *Replicator) judgePinnedVersions(unplanned []content.ID, now time.Time) 
 			one.lookup = lookup
 			one.move = r.judgeMove(lookup, current, v.ID, now)
 			one.fate = f
-			one.isPinned = true
 			if !hasExpired && one.move != moved {
 				fates[v.ID] = chooseLongerFate(fates[v.ID], one)
 			}

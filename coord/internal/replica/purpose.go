@@ -34,10 +34,6 @@ type Purpose struct {
 type purposeNote struct {
 	PinIndex uint64  `json:"pin_index"`        // log index of the pin when the labels were written
 	Labels   []label `json:"labels,omitempty"` // newest first; not modified
-
-	// The name whose last earlier version was deleted for room while this one was current, and the member's capacity then.
-	Cramped         string `json:"cramped,omitempty"`
-	CrampedCapacity int64  `json:"cramped_capacity,omitempty"`
 }
 
 // EpochOfState returns an identifier of the state's epoch, zero for the first one. It does not use
@@ -160,7 +156,7 @@ func (cs *Inventory) putPurposes(changed map[content.ID]Purpose) error {
 	cs.mu.Lock()
 	for id, p := range changed {
 		others := slices.DeleteFunc(slices.Clone(cs.purposes[id]), func(old Purpose) bool { return old.Group == p.Group })
-		cs.purposes[id] = append(others, p)
+		cs.setPurposes(id, append(others, p))
 		put = append(put, p.toHeldForRecord(id))
 	}
 	cs.mu.Unlock()
@@ -180,7 +176,7 @@ func (cs *Inventory) unmarkKeptForGroup(id content.ID, group record.GroupID) err
 		return nil
 	}
 	gone := list[i].toHeldForRecord(id)
-	cs.purposes[id] = slices.Delete(slices.Clone(list), i, i+1)
+	cs.setPurposes(id, slices.Delete(slices.Clone(list), i, i+1))
 	cs.mu.Unlock()
 	if s, remembers := cs.Store.(purposeStore); remembers {
 		return s.SetHeldFor(nil, []share.HeldFor{gone})
@@ -207,12 +203,12 @@ func (cs *Inventory) HeldFor(group record.GroupID) (copies int, bytes int64) {
 }
 
 // UncountedBytes returns the size of the replicas that do not count against this peer's capacity: replicas that
-// are not kept for any of the given groups, and old versions that stay until the new versions are replicated.
+// are not kept for any of the given groups, and versions that wait for other members to take them.
 func (cs *Inventory) UncountedBytes(of map[record.GroupID]bool) (bytes int64) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	for id, x := range cs.have {
-		if cs.superseded[id] || !slices.ContainsFunc(cs.purposes[id], func(p Purpose) bool { return of[p.Group] }) {
+		if cs.entrusted[id] || !slices.ContainsFunc(cs.purposes[id], func(p Purpose) bool { return of[p.Group] }) {
 			bytes += x.Bytes
 		}
 	}

@@ -46,8 +46,8 @@ func TestTimeOfUnpinIsKnownAfterStart(t *testing.T) {
 		}
 	}
 	copies := &Inventory{have: map[content.ID]share.Held{film: {ID: film}}, purposes: map[content.ID][]Purpose{film: {{Name: "office/film"}}}}
-	r := &Replicator{Config: Config{Regret: RegretFor, Copies: copies}, State: state}
-	logged := r.judgeUnpinned([]content.ID{film}, noon)[film].endedAt
+	r := &Replicator{Config: Config{Regret: RegretFor, Copies: copies, IsSecondName: func(string) bool { return false }}, State: state}
+	logged := r.judgeUnpinned(r.fillShelf([]content.ID{film}), noon)[film].endedAt
 	for _, x := range []struct{ after, want time.Duration }{
 		{3 * time.Hour, 3 * time.Hour}, {240 * time.Hour, RegretFor - regretLeast}, {-time.Hour, 0},
 	} {

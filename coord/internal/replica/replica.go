@@ -7,8 +7,8 @@
 //
 // Start reading with Replicator and its method reconcileStore in this file. Each group has one Replicator. report.go
 // finds the differences between the plan and the disk, and informs the leader. fetch.go, scrub.go, prove.go
-// and release.go act on them. versions.go knows the earlier versions of names, and thinning.go decides which of them stay.
-// review.go moves them with their names.
+// and release.go act on them. versions.go knows the earlier versions of names. thinning.go decides which of them stay, with
+// first.go and discard.go. room.go and loans.go make room for a pin, and review.go moves versions with their names.
 // Inventory in store.go is shared by all groups: it has the store and its content.
 package replica
 
@@ -53,7 +53,9 @@ type Config struct {
 	Scrub  time.Duration // period in which each replica is verified
 	Regret time.Duration // how long a replica stays after it was unpinned; 0: RegretFor
 	Member Member
-	Log    *slog.Logger
+	// IsSecondName reports whether a lookup form only keeps a version of another name.
+	IsSecondName func(string) bool
+	Log          *slog.Logger
 }
 
 // Member is this peer's membership of the group.
@@ -108,7 +110,12 @@ type Replicator struct {
 	volunteered    map[content.ID]bool // see volunteer.go
 	pinnedVersions int                 // number of replicas that stay as pinnedversions.go describes
 
-	attrs knownAttrs
+	spare []spareReplica // as of the last check for replicas to delete, sorted by sortSpare
+
+	attrs     knownAttrs
+	deletions storedList[deletion]
+	loans     storedList[loan]
+	displaced storedList[displacement]
 
 	reviews    reviews
 	copying    versionCopies
@@ -121,10 +128,10 @@ type Replicator struct {
 	accused    []wire.Accusation             // guarded by mu: failed proofs that were not reported yet
 	repairs    []content.ID                  // guarded by mu: replicas to verify after those in the field suspected, but before all others
 	suspected  []content.ID                  // guarded by mu: replicas to verify first
-	discards   map[content.ID]discardRequest // guarded by mu
-	deletions  []deletion                    // guarded by mu: newest first
+	discards   map[content.ID][]Discard      // guarded by mu
+	awaiting   map[content.ID]bool           // guarded by mu: see awaitsSuccessor
 	declined   map[content.ID]uint64         // guarded by mu: pins, with their log indices, for which this member has volunteered in vain
-	diskFull   map[content.ID]bool           // guarded by mu: downloads that the disk had no room for, as opposed to the quota
+	refusals   map[content.ID]refusal        // guarded by mu: for the downloads with ProblemRoom
 	proofs     map[content.ID]proofState     // for each content, the last proof that the members chosen to store it have their replicas
 
 	toProve chan content.ID // capacity proofsPending; hold mu when sending to it
@@ -146,26 +153,30 @@ func Open(ctx context.Context, c Config) *Replicator {
 	}
 
 	c.Regret = cmp.Or(c.Regret, RegretFor)
-	return &Replicator{
-		Config:    c,
-		wake:      make(chan struct{}, 1),
-		urgent:    make(chan struct{}, 1),
-		results:   make(chan fetchResult, FetchesMax),
-		retries:   retries{tries: map[content.ID]retryState{}},
-		reported:  map[content.ID]time.Time{},
-		active:    map[content.ID]context.CancelFunc{},
-		problems:  map[content.ID]report.Problem{},
-		attrs:     knownAttrs{stored: map[content.ID][]content.ID{}},
-		unpinned:  map[content.ID]ending{},
-		discards:  map[content.ID]discardRequest{},
-		declined:  map[content.ID]uint64{},
-		diskFull:  map[content.ID]bool{},
-		proofs:    map[content.ID]proofState{},
-		toProve:   make(chan content.ID, proofsPending),
-		deletions: readDeletions(c),
-		reviews:   reviews{wake: make(chan struct{}, 1), offered: map[string]bool{}},
-		copying:   versionCopies{attrsTries: map[content.ID]int{}, declined: map[content.ID]declinedVersion{}},
+	r := &Replicator{
+		Config:   c,
+		wake:     make(chan struct{}, 1),
+		urgent:   make(chan struct{}, 1),
+		results:  make(chan fetchResult, FetchesMax),
+		retries:  retries{tries: map[content.ID]retryState{}},
+		reported: map[content.ID]time.Time{},
+		active:   map[content.ID]context.CancelFunc{},
+		problems: map[content.ID]report.Problem{},
+		attrs:    knownAttrs{stored: map[content.ID][]content.ID{}},
+		unpinned: map[content.ID]ending{},
+		discards: map[content.ID][]Discard{},
+		declined: map[content.ID]uint64{},
+		refusals: map[content.ID]refusal{},
+		proofs:   map[content.ID]proofState{},
+		toProve:  make(chan content.ID, proofsPending),
+		reviews:  reviews{wake: make(chan struct{}, 1), offered: map[string]bool{}},
+		copying:  versionCopies{attrsTries: map[content.ID]int{}, declined: map[content.ID]declinedVersion{}},
 	}
+	r.deletions.open(c, deletionsName, deletionsMax)
+	r.loans.open(c, loansName, loansMax)
+	r.displaced.open(c, displacedName, loansMax)
+	r.countLoans()
+	return r
 }
 
 func (r *Replicator) Run(ctx context.Context) error {
@@ -256,11 +267,15 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 	incomplete := slices.Concat(d.missing, r.findMissingAttrs(state, have, d))
 	took = time.Since(now)
 
+	isStateNew := r.State == nil || r.State.Index() != state.Index()
 	r.State = state
 	r.plan = plan
 	r.epoch = EpochOfState(state)
 	r.queue = r.retries.listDueDownloads(incomplete, now)
-	r.forgetPinnedEndings(now)
+	r.forgetPinnedEndings()
+	if isStateNew {
+		r.forgetOutdatedDeletions()
+	}
 	r.recordPurposes(d.listWanted(state)) // do this before the download, because a replica without a recorded group is never deleted after it is unpinned
 	r.cancelUnplannedDownloads(d)
 
@@ -298,5 +313,5 @@ func (r *Replicator) cancelUnplannedDownloads(d storeDiff) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	maps.DeleteFunc(r.problems, func(id content.ID, _ report.Problem) bool { return !d.planned[id] })
-	maps.DeleteFunc(r.diskFull, func(id content.ID, _ bool) bool { return r.problems[id] != report.ProblemRoom })
+	maps.DeleteFunc(r.refusals, func(id content.ID, _ refusal) bool { return r.problems[id] != report.ProblemRoom })
 }

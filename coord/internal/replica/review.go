@@ -124,7 +124,7 @@ func (r *Replicator) scheduleReviews(plan *pinset.Plan, now time.Time) {
 	for lookup, current := range state.ReplacedNames() {
 		place, _ := plan.Place(current.ID)
 		isHolder := slices.Contains(place.Holders, r.Self)
-		if !isHolder && !labeled()[lookup] {
+		if r.IsSecondName(lookup) || (!isHolder && !labeled()[lookup]) {
 			continue
 		}
 		slices.Sort(place.Holders)
@@ -178,7 +178,8 @@ func (r *Replicator) reviewNames(ctx context.Context, plan *pinset.Plan, lookups
 }
 
 func (r *Replicator) actOnSurvey(ctx context.Context, s *survey, x *review) (isDone bool) {
-	wanted := s.listWanted(r.Regret, time.Now())
+	r.learnOfDeletedFirst(s)
+	wanted := s.listWanted(r.IsFirstDeleted(s.lookup, s.history), r.Regret, time.Now())
 	if !x.hasOffered {
 		x.hasOffered = r.offerVersions(ctx, s, wanted)
 	}

@@ -1,7 +1,10 @@
 package replica
 
 import (
+	"context"
 	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/record"
@@ -9,14 +12,15 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
-// Unpinned replicas and earlier versions use the space that pinned content leaves. Replicas share their files, so the size of a
-// replica says neither what its download needs, nor what its deletion frees. Therefore a download is simply tried. If it
-// fails, it requests the missing bytes, and all groups delete replicas until the store has shrunk by that much.
+// Lack of room deletes nothing by itself, so a full disk or a mistyped capacity costs no version. Only a pin that does not fit
+// takes space, and only if it then fits: first that of unpinned content, and then that of its own name's versions (loans.go).
+//
+// Replicas share their files, so the size of a replica says neither what its download needs, nor what its deletion frees.
+// Therefore a download is simply tried, and the store says how many bytes it lacks.
 
 const (
-	// regretFree is the free disk space below which unpinned replicas are deleted early. Kept versions stay until less than
-	// a quarter of the capacity is free as well, so that a small disk has some.
-	regretFree = 1 << 30
+	// diskReserveMax is the free disk space below which no earlier version is copied. On a small disk, it is a quarter of the capacity.
+	diskReserveMax = 1 << 30
 	// roomRequestFor is how long the groups have for making room.
 	roomRequestFor = 10 * time.Second
 )
@@ -27,25 +31,8 @@ type roomRequest struct {
 	until   time.Time
 }
 
-// space is the state of the store's disk and quota.
-type space struct {
-	share.Usage
-	isRequested bool // a download waits for room
-}
-
-// displaces reports whether a replica has to go for lack of space.
-func (s space) displaces(x expendable, now time.Time) bool {
-	reserve := int64(regretFree)
-	if x.fate != ended {
-		reserve = chooseDiskReserve(s.Quota)
-	}
-	isDiskTight := s.Free >= 0 && s.Free < reserve
-	isOverQuota := s.Quota > 0 && s.Used > s.Quota && x.move != moving
-	return s.isRequested || ((isDiskTight || isOverQuota) && now.Sub(x.since) >= RegretSoon)
-}
-
-// chooseDiskReserve returns the bytes of the disk that kept versions leave free.
-func chooseDiskReserve(quota int64) int64 { return min(regretFree, max(DiskLeast, quota/4)) }
+// chooseDiskReserve returns the bytes of the disk that copies of earlier versions leave free.
+func chooseDiskReserve(quota int64) int64 { return min(diskReserveMax, max(DiskLeast, quota/4)) }
 
 // measureRoom returns how many more bytes earlier versions may take. It is negative if they take too many.
 func (r *Replicator) measureRoom() int64 {
@@ -56,31 +43,36 @@ func (r *Replicator) measureRoom() int64 {
 	return min(u.Quota-u.Used, u.Free-chooseDiskReserve(u.Quota))
 }
 
-// measureSpace also ends a request for room that is fulfilled.
-func (cs *Inventory) measureSpace(now time.Time) space {
-	usage := cs.Store.Usage()
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	if usage.Used <= cs.room.usedMax {
-		cs.room = roomRequest{}
-	}
-	return space{usage, now.Before(cs.room.until)}
-}
-
 func (cs *Inventory) isRoomRequested(now time.Time) bool {
 	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	return now.Before(cs.room.until)
+	room := cs.room
+	cs.mu.Unlock()
+	return now.Before(room.until) && cs.Store.Usage().Used > room.usedMax
 }
 
-// requestRoom is called when the download of size bytes has failed for lack of space. It returns false, and requests nothing, if
-// deleting all expendable replicas would not help.
-func (cs *Inventory) requestRoom(failure error, size int64, now time.Time) (isPossible bool) {
-	usage := cs.Store.Usage()
-	missing := estimateMissingBytes(failure, size, usage)
-	if missing > cs.Reclaimable() {
+// makeRequestedRoom deletes unpinned replicas while a download waits for room.
+func (r *Replicator) makeRequestedRoom(ctx context.Context, now time.Time) {
+	var left []content.ID
+	for _, x := range r.spare {
+		switch {
+		case !x.isUnpinned:
+		case ctx.Err() == nil && r.Copies.isRoomRequested(now):
+			r.releaseReplica(ctx, x.id)
+		case r.Copies.Has(x.id):
+			left = append(left, x.id)
+		}
+	}
+	r.Copies.setExpendable(r.Group, left)
+}
+
+// requestRoom is called when a download lacks some bytes. It returns false, and requests nothing, if deleting all unpinned
+// replicas would not help.
+func (cs *Inventory) requestRoom(missing int64, now time.Time) (isPossible bool) {
+	if missing > cs.Reclaimable() || missing > cs.measureSpace(cs.listExpendable()).countAll() {
 		return false
 	}
+
+	usage := cs.Store.Usage()
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	usedMax := usage.Used - missing
@@ -107,7 +99,7 @@ func estimateMissingBytes(failure error, size int64, u share.Usage) int64 {
 	return max(1, size-u.Free)
 }
 
-// setExpendable records which replicas a group would delete for room.
+// setExpendable records which unpinned replicas a group would delete for room.
 func (cs *Inventory) setExpendable(group record.GroupID, ids []content.ID) {
 	set := make(map[content.ID]bool, len(ids))
 	for _, id := range ids {
@@ -116,6 +108,15 @@ func (cs *Inventory) setExpendable(group record.GroupID, ids []content.ID) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	cs.expendable[group] = set
+}
+
+func (cs *Inventory) listExpendable() (ids []content.ID) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	for _, set := range cs.expendable {
+		ids = slices.AppendSeq(ids, maps.Keys(set))
+	}
+	return ids
 }
 
 // isExpendable reports whether no group needs a replica, although one keeps it. The caller holds cs.mu.
@@ -128,7 +129,7 @@ func (cs *Inventory) isExpendable(id content.ID) bool {
 	return false
 }
 
-// Reclaimable returns the size of the replicas that are deleted as soon as space is needed. Their deletion frees less if they
+// Reclaimable returns the size of the replicas that are deleted as soon as a pin needs the space. Their deletion frees less if they
 // share files with other replicas.
 func (cs *Inventory) Reclaimable() (bytes int64) {
 	cs.mu.Lock()

@@ -63,9 +63,11 @@ type Inventory struct {
 	quota            int64                          // guarded by mu: last quota that was set for the store; -1: none yet
 	// purposes are the reasons for keeping replicas. The lists are replaced, not modified.
 	purposes map[content.ID][]Purpose // guarded by mu
-	// superseded are replicas of old versions that stay until the new versions are replicated.
-	superseded map[content.ID]bool // guarded by mu
-	// expendable has the replicas that each group deletes when space is needed; see room.go.
+	labeled  map[string][]content.ID  // guarded by mu: the keys of purposes, by the lookup forms in their labels
+	// entrusted are versions that a member without a capacity keeps until others have them.
+	entrusted map[content.ID]bool      // guarded by mu
+	lent      map[record.GroupID]int64 // guarded by mu: the sum of each group's loans; see loans.go
+	// expendable has the unpinned replicas that each group deletes when a pin needs their space; see room.go.
 	expendable map[record.GroupID]map[content.ID]bool // guarded by mu
 	room       roomRequest                            // guarded by mu
 }
@@ -75,9 +77,23 @@ func NewInventory(store Store, self peer.ID, bytesPerSecond int64, log *slog.Log
 		return nil
 	}
 	store.SetHoldRate(max(0, cmp.Or(bytesPerSecond, FetchMaxDefault))) // for the store, 0 is no limit
-	return &Inventory{Store: store, self: self, log: log, slots: make(chan struct{}, FetchesMax),
-		have: map[content.ID]share.Held{}, partial: map[content.ID]bool{}, pendingAdoptions: map[content.ID]bool{}, fetches: map[content.ID]*share.Progress{}, purposes: map[content.ID][]Purpose{}, superseded: map[content.ID]bool{}, quota: -1,
-		expendable: map[record.GroupID]map[content.ID]bool{}}
+	return &Inventory{
+		Store: store,
+		self:  self,
+		log:   log,
+		slots: make(chan struct{}, FetchesMax),
+		quota: -1,
+
+		have:             map[content.ID]share.Held{},
+		partial:          map[content.ID]bool{},
+		pendingAdoptions: map[content.ID]bool{},
+		fetches:          map[content.ID]*share.Progress{},
+		purposes:         map[content.ID][]Purpose{},
+		labeled:          map[string][]content.ID{},
+		entrusted:        map[content.ID]bool{},
+		lent:             map[record.GroupID]int64{},
+		expendable:       map[record.GroupID]map[content.ID]bool{},
+	}
 }
 
 // Load reads the list of replicas from the store. Once it has succeeded, it does nothing.
@@ -107,7 +123,9 @@ func (cs *Inventory) Load(ctx context.Context) error {
 	}
 	cs.have = have
 	cs.partial = partial
-	cs.purposes = purposes
+	for id, list := range purposes {
+		cs.setPurposes(id, list)
+	}
 	cs.loaded = true
 	return nil
 }
@@ -168,8 +186,8 @@ func (cs *Inventory) Refresh(id content.ID) {
 		cs.have[id] = x
 	} else {
 		delete(cs.have, id)
-		delete(cs.purposes, id)
-		delete(cs.superseded, id)
+		cs.setPurposes(id, nil)
+		delete(cs.entrusted, id)
 	}
 }
 
@@ -271,8 +289,7 @@ func (cs *Inventory) DropLeftover(ctx context.Context, id content.ID) error {
 // IsUnmounted reports whether the disk of the store is not mounted.
 func (cs *Inventory) IsUnmounted() bool { return cs.Store.Usage().NotMounted != nil }
 
-// setSuperseded records whether the replica of an old version must stay until the new version is replicated.
-func (cs *Inventory) setSuperseded(id content.ID, waits bool) { cs.setFlag(&cs.superseded, id, waits) }
+func (cs *Inventory) setEntrusted(id content.ID, waits bool) { cs.setFlag(&cs.entrusted, id, waits) }
 
 func (cs *Inventory) setFlag(ids *map[content.ID]bool, id content.ID, v bool) {
 	cs.mu.Lock()

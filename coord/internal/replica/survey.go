@@ -124,6 +124,15 @@ func (s *survey) listCopies(id content.ID) []pinset.Peer {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.answers)), func(member pinset.Peer) bool { return !s.hasCopy(member, id) })
 }
 
+// hasLastingCopy is false for the first version on a member of an earlier release, which would thin it.
+func (s *survey) hasLastingCopy(member pinset.Peer, v report.Version) bool {
+	return s.hasCopy(member, v.ID) && (!v.IsFirst || s.answers[member].KeepsFirst)
+}
+
+func (s *survey) listLastingCopies(v report.Version) []pinset.Peer {
+	return slices.DeleteFunc(s.listCopies(v.ID), func(member pinset.Peer) bool { return !s.hasLastingCopy(member, v) })
+}
+
 // needsHolders reports whether the holders of the name should copy a version. One with enough lasting copies stays where it is,
 // because each new version may get other holders, and the whole history would follow it every night.
 func (s *survey) needsHolders(v report.Version) bool {
@@ -138,7 +147,7 @@ func (s *survey) needsHolders(v report.Version) bool {
 	}
 	lasting := slices.DeleteFunc(copies, func(member pinset.Peer) bool {
 		isPlanned := slices.Contains(s.place.Holders, member) || slices.Contains(s.place.Reserve, member)
-		return !isPlanned || !s.answers[member].CopiesVersions
+		return !isPlanned || !s.answers[member].CopiesVersions || !s.hasLastingCopy(member, v)
 	})
 	return len(lasting) < s.place.Wanted
 }
@@ -170,9 +179,10 @@ func (s *survey) isLeaving(member pinset.Peer) bool {
 	return m.NoStore
 }
 
-// listWanted returns the earlier versions that each holder of the name should have, newest first. These are the ones that a member
-// with all versions would keep, and all of a member that is leaving, because its days may begin at another hour.
-func (s *survey) listWanted(regret time.Duration, now time.Time) (wanted []report.Version) {
+// listWanted returns the earlier versions that each holder of the name should have: the first one, and then the newest
+// first. These are the ones that a member with all versions would keep, and all of a member that is leaving. With an earlier release,
+// its days may begin at another hour.
+func (s *survey) listWanted(isFirstDeleted bool, regret time.Duration, now time.Time) (wanted []report.Version) {
 	versions := map[pinset.Binding]report.Version{}
 	for member, a := range s.answers {
 		for _, v := range a.Versions {
@@ -187,11 +197,15 @@ func (s *survey) listWanted(regret time.Duration, now time.Time) (wanted []repor
 		all = append(all, storedVersion{Binding: b, isSolid: !pinned})
 	}
 	sortVersions(all)
+	if len(all) > 0 && !isFirstDeleted {
+		all[len(all)-1].isFirst = true
+	}
+
 	next := s.history[0]
 	name := nameStatus{current: next, isSafe: len(s.listCopies(next.ID)) > 0}
 	stays := map[content.ID]bool{next.ID: true}
 	fatesIfPinned := thinWithPinned(name, all)
-	for i, f := range judgeVersions(name, all, time.Local) {
+	for i, f := range judgeVersions(name, all) {
 		v := all[i]
 		if !v.isSolid {
 			f = fatesIfPinned[i]
@@ -203,8 +217,13 @@ func (s *survey) listWanted(regret time.Duration, now time.Time) (wanted []repor
 		next = v.Binding
 	}
 	for _, v := range all {
-		if stays[v.ID] {
-			wanted = append(wanted, versions[v.Binding])
+		version := versions[v.Binding]
+		version.IsFirst = v.isFirst
+		switch {
+		case v.isFirst: // it must not be the one that has no room
+			wanted = slices.Insert(wanted, 0, version)
+		case stays[v.ID]:
+			wanted = append(wanted, version)
 		}
 	}
 	return wanted

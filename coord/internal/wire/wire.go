@@ -148,6 +148,7 @@ type Request struct {
 	Committed uint64 `json:"committed,omitempty"` // rejoin
 
 	IDs     []content.ID `json:"ids,omitempty"`     // for "pins": return only these pins; for "holding" and "discard": the content
+	Later   []content.ID `json:"later,omitempty"`   // for "discard" with a name: versions that go after a day; members up to 0.4.0 ignore it
 	Explain bool         `json:"explain,omitempty"` // for "pins": include Pin.Reserve
 	Weakest bool         `json:"weakest,omitempty"` // for "pins": return those with the fewest replicas
 	Offers  bool         `json:"offers,omitempty"`  // for "holding" with a name: the sender has earlier versions that the member should copy
@@ -241,7 +242,12 @@ type Answer struct {
 	CopiesVersions bool         `json:"copies_versions,omitempty"` // as a holder, it copies earlier versions, and keeps them for a year
 	Declined       []content.ID `json:"declined,omitempty"`        // versions that it does not copy, usually for lack of room
 	Deleted        []content.ID `json:"deleted,omitempty"`         // those of them that it has deleted on request
-	Cramped        bool         `json:"cramped,omitempty"`         // it has room for the current version, but for no earlier one
+	Cramped        bool         `json:"cramped,omitempty"`         // only from 0.4.0: it has room for the current version, but for no earlier one
+	// Members up to 0.4.0 set none of these.
+	KeepsFirst   bool               `json:"keeps_first,omitempty"`   // it keeps the first version, and deletes none for another name's pin
+	FirstDeleted bool               `json:"first_deleted,omitempty"` // a person has deleted the first version
+	Displaced    []report.Displaced `json:"displaced,omitempty"`     // versions that make room for the current one
+	MakingRoom   bool               `json:"making_room,omitempty"`   // it is about to choose them
 	// DamagedVersions are apart from Versions, so that no peer takes them for copies.
 	DamagedVersions []report.Version `json:"damaged_versions,omitempty"`
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // The buckets of the replica store (integers big-endian):
@@ -157,8 +158,7 @@ func (c Charge) AtMost(d Charge) Charge {
 	return Charge{min(c.Bytes, d.Bytes), min(c.Cost, d.Cost)}
 }
 
-// Fits reports whether c is within a quota in bytes; 0 means that there is no quota. The overhead may exceed
-// the quota a little, so that files with exactly the size of the quota fit.
-func (c Charge) Fits(quota int64) bool {
-	return quota == 0 || (c.Bytes <= quota && c.Cost <= quota+quota/128)
+// Excess returns by how many bytes the charge is above a quota. The cost may be a little above it.
+func (c Charge) Excess(quota int64) int64 {
+	return report.Usage{Used: c.Bytes, Overhead: c.Cost - c.Bytes, Quota: quota}.Excess()
 }

@@ -44,7 +44,8 @@ func (s *Store) Usage() report.Usage {
 	}
 }
 
-// shortageError says how much has to be deleted for a download. Only the store knows that, because replicas share their files.
+// shortageError says how much has to be deleted for a download to fit without an overdraft. Only the store knows that, because
+// replicas share their files.
 type shortageError struct {
 	error
 	missingBytes int64
@@ -53,16 +54,17 @@ type shortageError struct {
 func (e *shortageError) Unwrap() error       { return e.error }
 func (e *shortageError) MissingBytes() int64 { return max(1, e.missingBytes) }
 
-func (s *Store) reserveSpace(c catalog.Charge) error {
+// reserveSpace may exceed the quota by overdraft bytes.
+func (s *Store) reserveSpace(c catalog.Charge, overdraft int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	all := s.used.Plus(s.reserved).Plus(c)
 	for _, u := range s.unfinished {
 		all = all.Plus(u)
 	}
-	if !all.Fits(s.quota) {
+	if s.quota > 0 && all.Excess(s.quota) > overdraft {
 		err := fmt.Errorf("%d bytes are needed, but %d of %d are in use: %w", c.Bytes, all.Bytes-c.Bytes, s.quota, report.ErrOverQuota)
-		return &shortageError{err, all.Bytes - s.quota}
+		return &shortageError{err, all.Excess(s.quota)}
 	}
 	s.reserved = s.reserved.Plus(c)
 	return nil

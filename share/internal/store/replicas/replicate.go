@@ -280,7 +280,7 @@ func (r *spaceReservation) reserveSpaceForSize(size int64) error {
 
 // reserveSpace reserves space for c, or releases some if c is negative.
 func (h *replicaDownload) reserveSpace(c catalog.Charge) error {
-	if err := h.store.reserveSpace(c); err != nil {
+	if err := h.store.reserveSpace(c, h.options.Overdraft); err != nil {
 		return err
 	}
 	h.mu.Lock()

@@ -52,6 +52,7 @@ type Options struct {
 	Adopt        bool
 	Previous     content.ID
 	InBackground bool
+	Overdraft    int64
 	Progress     func(report.Progress)
 }
 

@@ -1,0 +1,148 @@
+package pinning
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/p2pshare/p2pshare/coord/internal/replica"
+	"github.com/p2pshare/p2pshare/coord/report"
+	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
+)
+
+// This file asks the members which versions of a name stay.
+
+// makingRoomWait is how long the members may take to choose the versions that a complete one displaces.
+const makingRoomWait = 10 * time.Second
+
+// readRetention asks which earlier versions stay. Only after the wait for replicas, the members know how much a directory adds.
+func (job *Job) readRetention(ctx context.Context) {
+	isNewVersion := !job.Replaced.IsZero() || (job.order.Wait && job.hasEarlierContent())
+	if !isNewVersion {
+		return
+	}
+	versions, err := job.awaitRoomMade(ctx)
+	if err != nil {
+		return // nothing is promised then
+	}
+
+	job.Displaced = versions.Displaced
+	if job.Replaced.IsZero() { // an earlier request has pinned it, but may have ended before its copies
+		return
+	}
+	job.KeepsYear = areAllAmong(job.Holders, versions.Copying)
+	job.KeepsFirst = areAllAmong(job.Holders, versions.Keeping) && !versions.IsFirstDeleted
+	job.Cramped = versions.LacksRoom()
+	job.Evicted = ListEvicted(job.before, versions)
+}
+
+// hasEarlierContent is true if that is unknown, as on a device that is no member.
+func (job *Job) hasEarlierContent() bool {
+	return job.Name != "" && !replica.HasOnlyHad(job.client.History(job.Name), job.ID)
+}
+
+// awaitRoomMade returns the versions when no member is about to displace further ones.
+func (job *Job) awaitRoomMade(ctx context.Context) (report.Versions, error) {
+	ask := job.client.GlanceAtVersions
+	deadline := time.Now().Add(makingRoomWait)
+	for hasWaitedForAll := false; ; {
+		versions, err := ask(ctx, share.Name(job.Name))
+		if err != nil || !job.order.Wait || time.Now().After(deadline) {
+			return versions, err
+		}
+
+		isSilent := func(member report.Peer) bool { return slices.Contains(versions.Silent, member) }
+		switch {
+		case !hasWaitedForAll && slices.ContainsFunc(job.checks.copies, isSilent): // it has just answered, so it is only slow
+			ask = job.client.Versions
+			hasWaitedForAll = true
+		case !versions.IsMakingRoom || chans.Await(ctx, time.After(copiesPoll)) != nil:
+			return versions, nil
+		}
+	}
+}
+
+func areAllAmong(members, others []report.Peer) bool {
+	isMissing := func(member report.Peer) bool { return !slices.Contains(others, member) }
+	return len(members) > 0 && !slices.ContainsFunc(members, isMissing)
+}
+
+// Permanence says whether a version stays when its name gets later ones.
+type Permanence int
+
+const (
+	StaysAsFirst    Permanence = iota
+	IsLater                    // the name has had an earlier version
+	Unconfirmed                // a member does not answer, which may have an earlier version or the only other copy
+	HasOnlyOldPeers            // the other devices with a copy run a release that keeps no first version
+)
+
+// findPermanence asks the members whether they keep the version of the job as the first one of its name.
+func (job *Job) findPermanence(ctx context.Context) Permanence {
+	if job.Name == "" { // nothing can replace it
+		return StaysAsFirst
+	}
+	if IsSecondName(job.Name) {
+		return IsLater
+	}
+
+	if job.hasEarlierContent() {
+		versions, err := job.client.Versions(ctx, share.Name(job.Name))
+		if err != nil {
+			return Unconfirmed
+		}
+		if p := JudgeFirst(versions, job.ID, len(job.client.History(job.Name)) > 0); p != StaysAsFirst {
+			return p
+		}
+	}
+
+	answers := job.client.Holdings(ctx, []report.Pin{{ID: job.ID, Index: job.Index, Holders: job.checks.copies}})[job.ID]
+	found := Unconfirmed
+	for member, x := range answers {
+		switch {
+		case job.pinner.isSelf(member) || x.Verified == 0:
+		case x.KeepsFirst:
+			return StaysAsFirst
+		default:
+			found = HasOnlyOldPeers
+		}
+	}
+	return found
+}
+
+// JudgeFirst decides whether a content is the first version of a name. hasHadOther is true if the group's state shows that the
+// name has had another content, which may never have got a copy.
+func JudgeFirst(versions report.Versions, id content.ID, hasHadOther bool) Permanence {
+	var oldest report.Version
+	for _, v := range versions.List {
+		if !v.IsRemoved {
+			oldest = v
+		}
+	}
+
+	switch {
+	case oldest.ID != id || versions.IsFirstDeleted:
+		return IsLater
+	case hasHadOther && len(versions.Silent) > 0:
+		return Unconfirmed
+	}
+	return StaysAsFirst
+}
+
+// ListEvicted returns the dates of the versions that have gone for lack of room between two polls. A member does not decline a
+// version that it has only thinned.
+func ListEvicted(before, after report.Versions) (dates []time.Time) {
+	for _, v := range before.List {
+		isListed := slices.ContainsFunc(after.List, func(other report.Version) bool { return other.ID == v.ID })
+		isSilent := func(member report.Peer) bool { return slices.Contains(after.Silent, member) }
+		hasDeclined := func(member report.Peer) bool { return slices.Contains(after.Declined[member], v.ID) }
+		holders := slices.Concat(v.Copies, v.Damaged)
+		isGone := !isListed && !slices.ContainsFunc(holders, isSilent)
+		if isGone && slices.ContainsFunc(holders, hasDeclined) {
+			dates = append(dates, time.UnixMilli(v.At).UTC())
+		}
+	}
+	return dates
+}
