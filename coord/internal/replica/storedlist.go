@@ -2,8 +2,6 @@ package replica
 
 import (
 	"encoding/json"
-	"errors"
-	"io/fs"
 	"log/slog"
 	"path/filepath"
 	"slices"
@@ -26,14 +24,15 @@ type storedList[T any] struct {
 	entries []T // guarded by mu
 }
 
-// open only logs an error, because a member must go on without the list.
+// open only logs an error, because a member must go on without the list. The status names a damaged file.
 func (l *storedList[T]) open(c Config, name string, lengthMax int) {
 	l.path = filepath.Join(c.Dir, name)
 	l.lengthMax = lengthMax
 	l.log = c.Log
 
-	err := osfile.ReadJSON(l.path, storedListBytesMax, &l.entries)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	var err error
+	l.entries, err = osfile.LoadJSON[[]T](l.path, storedListBytesMax)
+	if err != nil {
 		l.log.Warn("reading a list of versions failed", "path", l.path, "err", err)
 	}
 }

@@ -71,6 +71,9 @@ var replacedFiles = []struct{ pattern, result string }{
 	{"groups/*/group.json", "the group continues with the copy of that file"},
 	{"groups/*/group.json.copy", "the group continues with the original of that file"},
 	{"groups/*/ages.json", "pins and invitations of the group may expire late"},
+	{"groups/*/deleted-versions.json", "versions that were deleted may be copied back from other members"},
+	{"groups/*/displaced-versions.json", "versions that were deleted for room are no longer reported"},
+	{"groups/*/lent-room.json", "the copies may stay above the capacity, until you raise it or delete a version"},
 	{"sealed/*/last-*", "an earlier version of a sealed file may be taken for the latest one"},
 }
 
