@@ -94,6 +94,12 @@ func (job *Job) repeatSealedPin(ctx context.Context) error {
 	o.Replicas = job.order.Replicas
 	o.Expires = job.order.Expires
 
+	endTurn, err := job.pinner.turns.takeTurn(ctx, ownedKey{job.client.GroupID(), o.Name.Lookup()})
+	if err != nil {
+		return err
+	}
+	defer endTurn()
+
 	refuse := func(context.Context, report.Binding) error { return wire.ErrConflict }
 	index, _, err := PinName(ctx, job.client, o, job.order.seenIndex(), false, job.order.Replace, refuse)
 
@@ -118,6 +124,13 @@ func (pn *Pinner) recordAndPin(ctx context.Context, g report.Known, job *Job) er
 	o.Replicas = order.Replicas
 	o.Expires = order.Expires
 	o.Source = pn.groups.PinOf(share.Share{}).Source
+
+	endTurn, err := pn.turns.takeTurn(ctx, ownedKey{g.ID, o.Name.Lookup()})
+	if err != nil {
+		pn.finishRecord(ctx, here, false, err)
+		return err
+	}
+	defer endTurn()
 
 	if order.Replace && order.MayMeanPath {
 		if err := job.checkWithoutPath(ctx, o); err != nil {

@@ -23,6 +23,7 @@ type Pinner struct {
 	wake    chan struct{} // wakes Run; capacity 1
 	owned   ownedPins
 	origins originStore
+	turns   nameTurns
 }
 
 // Config has the fields of PinnerConfig in package coord, which documents them.
