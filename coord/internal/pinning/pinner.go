@@ -24,6 +24,7 @@ type Pinner struct {
 	owned   ownedPins
 	origins originStore
 	turns   nameTurns
+	polls   statusPolls
 }
 
 // Config has the fields of PinnerConfig in package coord, which documents them.
@@ -48,6 +49,7 @@ func NewPinner(groups Groups, self report.Peer, dir string) *Pinner {
 		wake:    make(chan struct{}, 1),
 		owned:   ownedPins{byName: map[ownedKey]*ownedPin{}},
 		origins: originStore{dir: filepath.Join(dir, "pin-origins")},
+		polls:   statusPolls{byGroup: map[report.GroupID]*statusPoll{}},
 	}
 }
 

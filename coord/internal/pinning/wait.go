@@ -7,17 +7,10 @@ import (
 
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/coord/report"
-	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
-	"github.com/p2pshare/p2pshare/share/content"
 )
 
-const (
-	copiesPoll = 250 * time.Millisecond // interval between checks while a client waits for replicas
-	copiesWait = 10 * time.Second       // time limit for one check
-
-	filesCheckAgain = 2 * time.Second // shortest pause between two searches for changed files
-)
+const filesCheckAgain = 2 * time.Second // shortest pause between two searches for changed files
 
 // awaitProvenReplicas waits for the replicas of a pin, until a Wait ends. It records their state in job.
 func (pn *Pinner) awaitProvenReplicas(ctx context.Context, job *Job) error {
@@ -30,40 +23,35 @@ func (pn *Pinner) awaitProvenReplicas(ctx context.Context, job *Job) error {
 		HasSource: job.here.path != "",
 	}
 
-	tick := time.Tick(copiesPoll)
 	var last report.PinProgress
 	var nextCheck time.Time
 	for {
-		p, holdings, err := job.readPinStatus(ctx)
-		mayRetry := wire.Unavailable(err) && ctx.Err() == nil
-		if err != nil && !mayRetry {
+		p, holdings, err := job.awaitPinStatus(ctx)
+		if wire.Unavailable(err) && ctx.Err() == nil {
+			continue
+		}
+		if err != nil {
 			return err
 		}
 
-		if err == nil {
-			round := wait.NewRound(p, holdings, time.Now())
-			progress := report.PinProgress{ID: job.ID, PinHealth: round.Health, Silent: findSilentHolder(p, holdings)}
-			if progress != last && order.Progress != nil {
-				order.Progress(progress)
-				last = progress
-			}
+		round := wait.NewRound(p, holdings, time.Now())
+		progress := report.PinProgress{ID: job.ID, PinHealth: round.Health, Silent: findSilentHolder(p, holdings)}
+		if progress != last && order.Progress != nil {
+			order.Progress(progress)
+			last = progress
+		}
 
-			hasEnded, err := job.takeStep(ctx, &wait, round)
-			if hasEnded {
+		hasEnded, err := job.takeStep(ctx, &wait, round)
+		if hasEnded {
+			return err
+		}
+
+		isCheckDue := !round.At.Before(nextCheck)
+		if isCheckDue && pn.judgeDuty(p, holdings) == CheckFiles {
+			if err := pn.renewAwaitedPin(ctx, job, p); err != nil {
 				return err
 			}
-
-			isCheckDue := !round.At.Before(nextCheck)
-			if isCheckDue && pn.judgeDuty(p, holdings) == CheckFiles {
-				if err := pn.renewAwaitedPin(ctx, job, p); err != nil {
-					return err
-				}
-				nextCheck = time.Now().Add(max(filesCheckAgain, 2*time.Since(round.At)))
-			}
-		}
-
-		if err := chans.Await(ctx, tick); err != nil {
-			return err
+			nextCheck = time.Now().Add(max(filesCheckAgain, 2*time.Since(round.At)))
 		}
 	}
 }
@@ -107,22 +95,25 @@ func (job *Job) takeStep(ctx context.Context, wait *Wait, r Round) (hasEnded boo
 	return true, nil
 }
 
-func (job *Job) readPinStatus(ctx context.Context) (p report.Pin, h map[report.Peer]report.Holding, err error) {
-	ctx, cancel := context.WithTimeout(ctx, copiesWait)
-	defer cancel()
-
-	pins, err := job.client.PinsOf(ctx, []content.ID{job.ID}, wire.ReadFresh)
+// awaitPinStatus returns the state of the pin at the next poll of its group.
+func (job *Job) awaitPinStatus(ctx context.Context) (report.Pin, map[report.Peer]report.Holding, error) {
+	poll, err := job.pinner.polls.awaitPoll(ctx, job.client, job.ID)
 	if err != nil {
-		return p, h, err
+		return report.Pin{}, nil, err
 	}
-	if len(pins) == 0 {
-		return p, h, job.explainEndOfPin(ctx)
+
+	p, isPinned := poll.pins[job.ID]
+	if !isPinned {
+		return p, nil, job.explainEndOfPin(ctx)
 	}
-	return pins[0], job.client.Holdings(ctx, pins)[job.ID], nil
+	return p, poll.holdings[job.ID], nil
 }
 
 // explainEndOfPin returns the error for a content that was replaced or unpinned during the wait.
 func (job *Job) explainEndOfPin(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, copiesWait)
+	defer cancel()
+
 	what := share.Escape(cmp.Or(job.Path, job.Name, job.ID.Short()))
 	b, err := job.client.Resolve(ctx, job.Name, wire.ReadFresh)
 	if err != nil {
