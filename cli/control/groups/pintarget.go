@@ -25,9 +25,14 @@ type toPin struct {
 // choosePinTarget decides what a request means: an existing path, else a share that the user has added, else an entry in the
 // group's index. Downloads and other peers come last, so that a stranger's file can't take the place of a pinned one.
 func (s *Server) choosePinTarget(ctx context.Context, g coord.Known, cl *coord.Client, req PinRequest) (toPin, error) {
-	added := s.findAddedShares(req.What)
+	meansPath := req.findLocalPath() != "" || filepath.IsAbs(req.What)
+	var added []share.Share
+	if !meansPath { // a search by name reads the records of all pins that have no copies yet
+		added = s.findAddedShares(req.What)
+	}
+
 	switch {
-	case req.findLocalPath() != "" || filepath.IsAbs(req.What):
+	case meansPath:
 	case len(added) == 1 && isNameOf(added[0], req.What): // downloads may have the same name
 		req.What = added[0].Path
 		req.Path = ""
