@@ -131,8 +131,9 @@ type SealedOrder struct {
 // PinJob is a request whose pin exists, but may have no replicas yet. Complete waits for them, and Close ends the job. Its
 // fields are:
 //
-//	Pinned   the result, as far as it is known
-//	Assumed  a note for the user about how the order was understood; may be empty
+//	Pinned     the result, as far as it is known
+//	Assumed    a note for the user about how the order was understood; may be empty
+//	Unchanged  a note for the user if the pin keeps more replicas or a later end than the order has
 //
 // It is for p2pshare itself, and may change.
 type PinJob = pinning.Job

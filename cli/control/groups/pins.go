@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
@@ -81,7 +83,8 @@ type Pinned struct {
 	// Description of the publishers, if all publishers that use this name for the content are unknown;
 	// otherwise empty. Control characters are escaped.
 	Unverified string `json:"unverified,omitempty"`
-	// what was assumed about the request, such as for a short ID; control characters are escaped
+	// What was assumed about the request, such as for a short ID, and why the pin keeps more replicas or a later end than
+	// requested. Control characters are escaped.
 	Assumed string `json:"assumed,omitempty"`
 
 	// Explains that the name stays pinned longer than requested, because all names of a content end at the
@@ -211,9 +214,13 @@ func (s *Server) findAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 
 	done := encodePinned(g, job.Pinned, nil)
 	done.Unverified = target.unverified
-	done.Assumed = cmp.Or(target.assumed, job.Assumed)
+	done.Assumed = joinNotes(target.assumed, job.Assumed, job.Unchanged)
 	done.Earlier = earlier
 	return done, nil
+}
+
+func joinNotes(notes ...string) string {
+	return strings.Join(slices.DeleteFunc(notes, func(note string) bool { return note == "" }), "; ")
 }
 
 func (r PinRequest) makeOrder(target coord.PinTarget, out *api.Stream) coord.PinOrder {

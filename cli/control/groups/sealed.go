@@ -101,7 +101,9 @@ func (s *Server) sealAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 	if err := job.Complete(ctx); err != nil {
 		return nil, err
 	}
-	return encodePinned(g, job.Pinned, begun.Sealed), s.cfg.Sealed.Unstage(ctx, staged.Dir)
+	done := encodePinned(g, job.Pinned, begun.Sealed)
+	done.Assumed = job.Unchanged
+	return done, s.cfg.Sealed.Unstage(ctx, staged.Dir)
 }
 
 // warnOfOutsideReaders names the readers that could open a sealed pin, but can't download it. Only a member knows them.

@@ -73,28 +73,65 @@ func expiresLater(a, b time.Time) bool { return !b.IsZero() && (a.IsZero() || a.
 // ExplainExpiry returns a note for the user if a pin lasts longer than its user has requested. This happens if a
 // content is pinned under several names, because all of them end at the latest expiry time.
 func ExplainExpiry(o PinOptions, old report.Pin) string {
-	others := slices.DeleteFunc(slices.Clone(old.Names), func(name string) bool {
-		form, err := share.LookupForm(name)
-		return err == nil && form == o.Name.Lookup()
-	})
-	if len(others) == 0 && len(old.Names) > 0 {
+	other := nameOtherPin(o, old)
+	if other == "" {
 		return ""
 	}
-	other := "its ID"
-	if len(others) > 0 {
-		other = share.Escape(others[0])
-	}
-	until := func(at time.Time) string {
-		if at.IsZero() {
-			return "permanently"
-		}
-		return "until " + at.Local().Format("2006-01-02 15:04:05")
-	}
+
 	switch before := old.Expiry(); {
 	case expiresLater(before, o.Expires):
-		return fmt.Sprintf("the same content is also pinned as %s, %s, so this name does not expire earlier; to remove it: p2pshare unpin", other, until(before))
+		return fmt.Sprintf("the same content is also pinned as %s, %s, so this name does not expire earlier; to remove it: p2pshare unpin", other, describeEnd(before))
 	case expiresLater(o.Expires, before):
-		return fmt.Sprintf("the same content is also pinned as %s, %s: that pin now also stays %s", other, until(before), until(o.Expires))
+		return fmt.Sprintf("the same content is also pinned as %s, %s: that pin now also stays %s", other, describeEnd(before), describeEnd(o.Expires))
 	}
 	return ""
+}
+
+// ExplainUnchanged returns a note for the user if a request has fewer replicas or an earlier end than the pin keeps. It leaves
+// the end of a content with several names to ExplainExpiry.
+func ExplainUnchanged(o PinOptions, old report.Pin, replace bool) string {
+	asksFewer := o.Replicas != 0 && o.Replicas < old.Replicas
+	asksShorter := expiresLater(old.Expiry(), o.Expires)
+	copies := fmt.Sprintf("%d copies", old.Replicas)
+	if old.Replicas == report.ReplicasAll {
+		copies = "a copy on every member"
+	}
+
+	const remedy = "run the same command with --replace"
+	other := nameOtherPin(o, old)
+	switch {
+	case other != "" && asksFewer:
+		return fmt.Sprintf("the same content is also pinned as %s, so it still asks for %s; for fewer, unpin that, and %s", other, copies, remedy)
+	case other != "" || replace:
+		return ""
+	case asksFewer && asksShorter:
+		return fmt.Sprintf("the pin still asks for %s, and stays %s; to lower both, %s", copies, describeEnd(old.Expiry()), remedy)
+	case asksFewer:
+		return fmt.Sprintf("the pin still asks for %s; for only %d, %s", copies, o.Replicas, remedy)
+	case asksShorter:
+		return fmt.Sprintf("the pin still stays %s; for the shorter time, %s", describeEnd(old.Expiry()), remedy)
+	}
+	return ""
+}
+
+// nameOtherPin returns for messages under what else than o.Name a content is pinned, or "".
+func nameOtherPin(o PinOptions, old report.Pin) string {
+	if len(old.Names) == 0 && o.Name != "" {
+		return "its ID"
+	}
+
+	for _, name := range old.Names {
+		form, err := share.LookupForm(name)
+		if err != nil || form != o.Name.Lookup() {
+			return share.Escape(name)
+		}
+	}
+	return ""
+}
+
+func describeEnd(at time.Time) string {
+	if at.IsZero() {
+		return "permanently"
+	}
+	return "until " + at.Local().Format("2006-01-02 15:04:05")
 }

@@ -18,6 +18,7 @@ import (
 type Job struct {
 	report.Pinned        // as far as it is known
 	Assumed       string // a note for the user about how the order was understood; may be empty
+	Unchanged     string // a note for the user if the pin keeps more replicas or a later end than the order has
 
 	pinner *Pinner
 	client Client
@@ -100,6 +101,8 @@ func (job *Job) repeatSealedPin(ctx context.Context) error {
 	}
 	defer endTurn()
 
+	job.compareTerms(ctx, o)
+
 	refuse := func(context.Context, report.Binding) error { return wire.ErrConflict }
 	index, _, err := PinName(ctx, job.client, o, job.order.seenIndex(), false, job.order.Replace, refuse)
 
@@ -143,7 +146,7 @@ func (pn *Pinner) recordAndPin(ctx context.Context, g report.Known, job *Job) er
 	}
 
 	if !order.Brief || !order.Expires.IsZero() {
-		job.Expiry = explainExpiry(ctx, job.client, o)
+		job.compareTerms(ctx, o)
 	}
 
 	r := &replacer{
@@ -186,12 +189,15 @@ func (pn *Pinner) recordAndPin(ctx context.Context, g report.Known, job *Job) er
 	return nil
 }
 
-func explainExpiry(ctx context.Context, cl Client, o PinOptions) string {
-	pins, err := cl.PinsOf(ctx, []content.ID{o.ID}, wire.ReadFresh)
+// compareTerms records where an existing pin of the content will not follow o.
+func (job *Job) compareTerms(ctx context.Context, o PinOptions) {
+	pins, err := job.client.PinsOf(ctx, []content.ID{o.ID}, wire.ReadFresh)
 	if err != nil || len(pins) != 1 {
-		return ""
+		return
 	}
-	return ExplainExpiry(o, pins[0])
+
+	job.Expiry = ExplainExpiry(o, pins[0])
+	job.Unchanged = ExplainUnchanged(o, pins[0], job.order.Replace)
 }
 
 // bindName gives the name to the new version of r. If the result is unknown, Run looks after the pin.
