@@ -1,12 +1,8 @@
 package grouping
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"os"
 	"strconv"
 	"strings"
@@ -157,15 +153,23 @@ func printPinEvent(con *console.Console, e api.Event) {
 
 func copyProgressText(c *groups.Copied, names memberNames) string {
 	text := pinStateText(c.PinState)
-	switch {
-	case c.DiskFull != "":
-		text += ": the disk of " + names.nameMember(c.DiskFull) + " is too full for it"
-	case c.DiskBroken != "":
-		text += ": the disk of " + names.nameMember(c.DiskBroken) + " fails, is read-only or is not mounted"
-	case c.Silent != "":
-		text += ": " + names.nameMember(c.Silent) + " does not answer; switch it on, or wait for fewer copies with --copies"
+	if obstacle := describeObstacle(c, names); obstacle != "" {
+		text += ": " + obstacle
 	}
 	return text
+}
+
+// describeObstacle returns "" if nothing holds up the copying.
+func describeObstacle(c *groups.Copied, names memberNames) string {
+	switch {
+	case c.DiskFull != "":
+		return "the disk of " + names.nameMember(c.DiskFull) + " is too full for it"
+	case c.DiskBroken != "":
+		return "the disk of " + names.nameMember(c.DiskBroken) + " fails, is read-only or is not mounted"
+	case c.Silent != "":
+		return names.nameMember(c.Silent) + " does not answer; switch it on, or wait for fewer copies with --copies"
+	}
+	return ""
 }
 
 func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
@@ -251,117 +255,4 @@ func reportUnreadable(con *console.Console, use *connect.Session, d *groups.Pinn
 		const advice = "the other files are pinned; when that is solved, pin it again with --replace"
 		con.ReportPartialUpTo(share.ProblemsMax, share.Escape(d.Path), problems, advice, use.Settings.PartialOK)
 	}
-}
-
-const pinLineMax = 64 << 10 // maximum length of a line in bytes
-
-const pinListAdvice = "pin - reads one path or name from each line; to pin a program's output, save it as a file first"
-
-// scanTextLines is bufio.ScanLines, but refuses data with a zero byte, which no list of names has.
-func scanTextLines(data []byte, atEOF bool) (int, []byte, error) {
-	if bytes.IndexByte(data, 0) >= 0 {
-		return 0, nil, fault.Errorf(fault.Usage, "standard input is binary data, not a list").WithHint(pinListAdvice)
-	}
-	return bufio.ScanLines(data, atEOF)
-}
-
-// pinFromStdin pins each line of standard input. It reports errors and continues, unless the error affects all
-// remaining lines.
-func pinFromStdin(con *console.Console, cmd *cobra.Command, req groups.PinRequest) error {
-	req.Brief = !req.Wait
-	lines := bufio.NewScanner(con.IO.In)
-	lines.Buffer(nil, pinLineMax)
-	lines.Split(scanTextLines)
-
-	t := pinTally{con: con, printed: time.Now()}
-	var list []string // lines without a result yet; if the daemon stops, connect.RunCommand repeats the function below, which then pins them
-	err := connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
-		pin := func(ctx context.Context, what string) (*groups.Pinned, error) {
-			one, err := makePinRequest(req, what)
-			if err != nil {
-				return nil, err
-			}
-			return use.Pin(ctx, one, func(api.Event) {})
-		}
-
-		for more := true; more || len(list) > 0; {
-			for len(list) < connect.BatchMax && more {
-				more = lines.Scan()
-				if more && strings.TrimSpace(lines.Text()) != "" {
-					list = append(list, strings.TrimSuffix(lines.Text(), "\r"))
-				}
-			}
-
-			n, err := connect.RunConcurrently(ctx, list, pin, func(what string, done *groups.Pinned, err error) error {
-				if ctx.Err() != nil {
-					return ctx.Err()
-				}
-				if err == nil {
-					reportUnreadable(con, use, done)
-				}
-				return t.reportResult(what, done, err)
-			})
-			list = list[n:]
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	t.printTotals()
-
-	switch {
-	case errors.Is(lines.Err(), bufio.ErrTooLong):
-		return fault.Errorf(fault.Usage, "a line of standard input has more than %d bytes", pinLineMax)
-	case lines.Err() != nil:
-		return fmt.Errorf("read standard input: %w", lines.Err())
-	}
-	return err
-}
-
-type pinTally struct {
-	con            *console.Console
-	pinned, failed int
-	printed        time.Time
-}
-
-// reportResult prints the result of one line. It returns only errors that affect the remaining lines as well.
-func (t *pinTally) reportResult(what string, done *groups.Pinned, err error) (fatal error) {
-	if err == nil {
-		t.pinned++
-		if t.con.JSON {
-			t.con.BufferJSON(done)
-		} else {
-			t.con.PrintInfo("pinned  %s  %s", share.Escape(done.Name), t.con.FormatID(done.ID))
-			noteKept(t.con, done)
-			noteOmitted(t.con, done)
-		}
-	} else {
-		e := fault.Of(err)
-		if e.Code == fault.NoQuorum || connect.IsDaemonStopped(err) {
-			return err
-		}
-
-		t.failed++
-		e = e.About(share.Escape(what), "")
-		isFirstLine := t.pinned+t.failed == 1
-		if isFirstLine && e.Code != fault.Refused {
-			e = e.AddHint(pinListAdvice)
-		}
-		t.con.ReportError(e)
-	}
-
-	if time.Since(t.printed) >= console.LineInterval {
-		t.printTotals()
-	}
-	return nil
-}
-
-func (t *pinTally) printTotals() {
-	t.printed = time.Now()
-	text := fmt.Sprintf("%d pinned", t.pinned)
-	if t.failed > 0 {
-		text += fmt.Sprintf(", %d failed", t.failed)
-	}
-	t.con.PrintNote("%s", text)
 }
