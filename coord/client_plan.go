@@ -24,11 +24,22 @@ func (cl *Client) Plan(ctx context.Context, p Proposal) (plan Plan, before, afte
 	if err != nil {
 		return plan, nil, nil, err
 	}
-	v := lead.View{Members: before, Leader: st.Leader, Admins: st.Admins, Up: map[Peer]bool{}, Ready: map[Peer]bool{}}
+
+	v := lead.View{
+		Members: before,
+		Leader:  st.Leader,
+		Admins:  st.Admins,
+		Up:      map[Peer]bool{},
+		Ready:   map[Peer]bool{},
+		Behind:  map[Peer]bool{},
+		Earlier: map[Peer]bool{},
+	}
 	for begun := time.Now(); ; {
 		for p, own := range cl.Poll(ctx, before) {
 			v.Up[p] = true
 			v.Ready[p] = own.Applied >= st.Commit
+			v.Behind[p] = lead.IsBehind(own, st.Commit)
+			v.Earlier[p] = !own.KeepsVotersOdd
 		}
 		if !v.CatchingUp() || time.Since(begun) > readyWait {
 			break

@@ -136,7 +136,7 @@ func TestPlanOfOfflineMembers(t *testing.T) {
 		{"a dead admin of two", all[:3], []Peer{"a"}, Proposal{Peer: "a"}, true},
 		{"an admin that is replaced", all[:4], nil, Proposal{Peer: "a"}, true},
 		{"its role", all[:3], []Peer{"a"}, Proposal{Peer: "a", Role: RoleAdmin}, true},
-		{"a living admin of two", all[:3], nil, Proposal{Peer: "a"}, false},
+		{"a living admin of two", all[:3], nil, Proposal{Peer: "a"}, true},
 		{"the role of a living one", all[:3], nil, Proposal{Peer: "a", Role: RoleAdmin}, false},
 		{"the living admin beside a dead one", all[:4], []Peer{"b"}, Proposal{Peer: "a"}, false},
 		{"one of two members", all[:2], nil, Proposal{Peer: "b"}, true},
@@ -144,7 +144,7 @@ func TestPlanOfOfflineMembers(t *testing.T) {
 		{"a dead voter of three, for whom one waits", all[:4], []Peer{"c"}, Proposal{Peer: "c"}, true},
 		{"a living one beside it", all[:3], []Peer{"c"}, Proposal{Peer: "b"}, false},
 		{"a dead voter of five", all, []Peer{"c"}, Proposal{Peer: "c"}, true},
-		{"a living voter of three", all[:3], nil, Proposal{Peer: "c"}, false},
+		{"a living voter of three", all[:3], nil, Proposal{Peer: "c"}, true},
 		{"a living voter, for whom one waits", all[:4], nil, Proposal{Peer: "c"}, true},
 	} {
 		v := lead.View{Members: tt.members, Up: map[Peer]bool{}, Ready: map[Peer]bool{"d": true}, Leader: "a"}

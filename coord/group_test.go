@@ -67,7 +67,7 @@ func TestRemovedMemberLearnsOfItWhenItReturns(t *testing.T) {
 		if err := w.peers[0].Client(id).Remove(t.Context(), gone); err != nil {
 			t.Fatal(err)
 		}
-		w.eventually("it does not vote", func() bool { return len(w.voters(groups[0])) == 2 })
+		w.eventually("it does not vote", func() bool { return len(w.voters(groups[0])) == 1 })
 
 		w.peers[2].start(t)
 		g, err := w.peers[2].Find("office")
@@ -107,7 +107,7 @@ func TestLeaderThatLeavesHandsOver(t *testing.T) {
 		}
 		left := time.Now()
 		other := groups[(lead+1)%3]
-		w.eventually("it is out of the configuration", func() bool { return len(w.voters(other)) == 2 })
+		w.eventually("it is out of the configuration", func() bool { return len(w.voters(other)) == 1 })
 		w.eventually("it knows", func() bool { return groups[lead].groupFile().Removed != nil })
 		if _, err := w.peers[(lead+1)%3].Client(id).Pin(t.Context(), pinOf("x")); err != nil {
 			t.Error(err)

@@ -206,6 +206,14 @@ func (g server) executeWrite(ctx context.Context, n *raftnode.Node, origin reque
 		return wire.Answer{}, err
 	}
 
+	if r.Op == wire.OpLeave || r.Op == wire.OpRemove || r.Op == wire.OpUnvote {
+		unlock, err := g.leader.LockVotes(ctx)
+		if err != nil {
+			return wire.Answer{}, err
+		}
+		defer unlock()
+	}
+
 	self := g.c.selfPeer()
 	leaves := (r.Op == wire.OpLeave && origin.peer == self) || (r.Op == wire.OpRemove && r.Peer == self)
 	losesVote := r.Op == wire.OpUnvote && r.Peer == self
@@ -318,6 +326,8 @@ func (g server) answerStatus(n *raftnode.Node, origin requestOrigin) (wire.Answe
 		Commit:   n.CommitIndex(),
 		DiskFull: g.c.isDiskFull(),
 		DiskAway: g.c.copies != nil && g.c.copies.IsUnmounted(),
+
+		KeepsVotersOdd: true,
 	}
 	if r := g.replicator.Load(); r != nil {
 		st.DiskBroken = !st.DiskAway && r.HasProblem(report.ProblemDisk)

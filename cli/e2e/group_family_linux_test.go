@@ -179,7 +179,7 @@ func TestNASDecidesAloneWhileLaptopsSleep(t *testing.T) {
 	bob.typeLine(9, revoke(2))
 	daemons[1].End(t, syscall.SIGKILL)
 	ann.expect(9, revoke(0), "1 of 2 voters would be up")
-	ann.expect(0, revoke(1), "two voters are left")
+	ann.expect(0, revoke(1), "one member votes")
 	ann.typeLine(0, revoke(0))
 	ann.expect(9, revoke(2)+" --force", "no voter would be left")
 	ann.expect(0, "echo a >a; p2pshare pin a --copies 2", "2 of 3 are verified")

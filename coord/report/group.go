@@ -45,7 +45,7 @@ type Member struct {
 	Peer     Peer     `json:"peer"`
 	Vote     Vote     `json:"vote"`
 	MayVote  bool     `json:"may_vote,omitempty"` // true for a learner that will become a voter
-	AtOnce   bool     `json:"at_once,omitempty"`  // the learner gets its vote at once, although the group may then have an even number of voters
+	AtOnce   bool     `json:"at_once,omitempty"`  // the member gets or got its vote at once, although the group may then have an even number of voters
 	Roles    Roles    `json:"roles,omitempty"`
 	Capacity int64    `json:"capacity"` // bytes
 	Zone     string   `json:"zone,omitempty"`
@@ -89,6 +89,9 @@ type Status struct {
 	Displaced []string `json:"displaced,omitempty"`
 	// Damaged has the lookup forms of some names of which this member has a damaged earlier version.
 	Damaged []string `json:"damaged,omitempty"`
+	// KeepsVotersOdd means that this member, as leader, makes the number of voters odd after the loss of a voter. Members up to
+	// 0.4.0 do not.
+	KeepsVotersOdd bool `json:"keeps_voters_odd,omitempty"`
 }
 
 // Freshness describes how current an answer is.
@@ -130,14 +133,14 @@ func (q Quorum) CanLose() int { return max(0, q.Up-q.Majority()) }
 // Plan describes the effect of a membership change.
 type Plan struct {
 	Before, After Quorum
-	NewLeader     bool     // the leader is removed, and another one is elected
+	NewLeader     bool     // the leader is removed or loses its vote, and another one is elected
 	Warnings      []string // for people
 	// Unsafe is the reason why the change is dangerous, "" if it is not. Ask the user before making such a
 	// change.
 	Unsafe string
 	// MoreAdmins means that the change would be safe if the group had one more admin.
 	MoreAdmins bool
-	// LeavesNoAdmin means that other members would stay without an admin. The group refuses that, even if the user insists.
+	// LeavesNoAdmin means that members would stay without an admin. The group refuses that, even if the user insists.
 	LeavesNoAdmin bool `json:",omitempty"`
 	// Sentences has the values of Warnings.
 	Sentences Sentences `json:",omitempty"`

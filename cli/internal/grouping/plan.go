@@ -76,7 +76,7 @@ func printPlan(con *console.Console, p *groups.PlanDone) {
 	con.Printf("now        %s\n", quorumText(p.Before))
 	con.Printf("then       %s\n", quorumText(p.After))
 	if p.NewLeader {
-		con.Printf("leader     leaves; another is elected\n")
+		con.Printf("leader     another member is elected\n")
 	}
 	moves := fmt.Sprintf("other holders for %d of %s", p.Moves, human.Plural(p.Pins, "pin"))
 	if !p.Counted {
@@ -92,9 +92,12 @@ func printPlan(con *console.Console, p *groups.PlanDone) {
 	if p.Before.VotersUp <= p.Before.Voters/2 {
 		con.Printf("warning    the group can't make this change until more than half of its voters are online\n")
 	}
-	if p.LeavesNoAdmin {
+	switch {
+	case p.LeavesNoAdmin:
 		con.Printf("unsafe     %s; first add another admin: p2pshare group grant DEVICE admin\n", fault.OneLine(p.Unsafe))
-	} else if p.Unsafe != "" {
+	case p.Op == "revoke" && p.After.Voters == 0:
+		con.Printf("unsafe     %s; first let a member that is online vote: p2pshare group grant DEVICE voter\n", fault.OneLine(p.Unsafe))
+	case p.Unsafe != "":
 		con.Printf("unsafe     %s; this needs --force\n", fault.OneLine(p.Unsafe))
 	}
 }

@@ -201,14 +201,12 @@ func TestDangerousChangesOfAGroupNeedForce(t *testing.T) {
 		w.expect(cat, exitDone, "group join "+forCat)
 		w.repeatUntil(cat, "group status", "3 of 3 voters up, 1 more may fail")
 
-		// Three voters that may lose one do not become two that may lose none.
-		w.expect(cat, exitRefused, "group leave", `^p2pshare: the group would stop if one of the 2 remaining voters failed$`,
-			`^hint: p2pshare group plan leave shows the effects; --force makes the change anyway$`)
-		w.expect(cat, exitDone, "group plan leave", `^then       2 voters, 2 up; 0 more may fail$`, `^copies     other holders for 0 of 0 pins$`,
-			`^warning    2 voters survive no more failures than 1`, `^unsafe     the group would stop if one of the 2 remaining voters failed; this needs --force$`)
-		w.expect(ann, exitRefused, "group remove "+bob.id, "hint: p2pshare group plan remove "+bob.id+" shows the effects; --force makes the change anyway")
+		// Three voters become one, which needs no force. Force does not help the last admin.
+		w.refute(w.expect(cat, exitDone, "group plan leave", `^then       1 voter, 1 up; 0 more may fail$`, `^copies     other holders for 0 of 0 pins$`,
+			`^warning    `+bob.id+` gives up its vote until one more voter is invited`), "unsafe")
+		w.refute(w.expect(ann, exitRefused, "group leave", "without an admin", "^hint: first add another admin"), "--force")
 		w.expect(ann, exitDone, "group plan remove --json "+bob.id,
-			`"before":\{"voters":3,"voters_up":3,"can_lose":1\},"after":\{"voters":2,"voters_up":2,"can_lose":0\}.*"unsafe":"the group would stop`)
+			`"before":\{"voters":3,"voters_up":3,"can_lose":1\},"after":\{"voters":1,"voters_up":1,"can_lose":0\}`)
 
 		// The second admin is not given up by accident either.
 		w.expect(ann, exitDone, "group grant "+bob.id+" admin")
@@ -221,12 +219,18 @@ func TestDangerousChangesOfAGroupNeedForce(t *testing.T) {
 		// A lost voter is removed without a question.
 		w.loseDevice(cat)
 		w.repeatUntil(ann, "group status", "2 of 3 voters up, 0 more may fail")
-		w.expect(ann, exitRefused, "group remove "+bob.id, "1 of 2 voters would be up, and it takes 2 to decide")
+		w.expect(ann, exitRefused, "group remove "+bob.id, "1 of 2 voters would be up, and it takes 2 to decide",
+			"hint: p2pshare group plan remove "+bob.id+" shows the effects; --force makes the change anyway")
 		w.refute(w.expect(ann, exitDone, "group plan remove "+cat.id, `^warning    with fewer than 3 voters none may fail$`), "unsafe")
 		w.expect(ann, exitDone, "group remove "+cat.id, "^removed    "+cat.id+"$", "can still read those that are not sealed")
+		w.repeatUntil(ann, "group status", "1 of 1 voters? up")
 
 		// Without a quorum, commands print the last known state, and say so.
+		dan := w.addServer("dan")
+		w.expect(dan, exitDone, "group join "+w.invite(ann, ""))
+		w.repeatUntil(ann, "group status", "3 of 3 voters up")
 		w.loseDevice(bob)
+		w.loseDevice(dan)
 		w.repeatUntil(ann, "group status", "no leader")
 		w.expect(ann, exitDone, "group members", bob.id+"  voter", "^note: the group does not answer: this is the last known state, from ")
 		w.expect(ann, exitDone, "group members --stale --json", `"stale":true,"age_s":`)

@@ -4,9 +4,9 @@
 //
 // It does not elect the leader or replicate the log. Raft does: see coord/internal/raftnode.
 //
-// Start reading with Leader.Run in this file. votes.go decides who votes. reports.go and copies.go process
-// reports, and judge.go requests proofs. ages.go measures time without trusting clocks. plan.go predicts the
-// effect of membership changes.
+// Start reading with Leader.Run in this file. votes.go gives votes, and spare.go keeps their number odd.
+// reports.go and copies.go process reports, and judge.go requests proofs. ages.go measures time without
+// trusting clocks. plan.go predicts the effect of membership changes.
 package lead
 
 import (
@@ -69,10 +69,19 @@ type Leader struct {
 	reports    reportTracker
 	suspicions chan suspicion // capacity suspicionsMax; further ones are dropped, and reported again later
 	handedOver time.Time      // used only by CheckSuspicions: when it last tried to hand over leadership; see handOverAfterRepair
+
+	votesLock      chan struct{} // capacity 1; see LockVotes
+	spareKeptUntil time.Time     // guarded by votesLock: takeSpareVote does nothing before this time
 }
 
 func New(c Config) *Leader {
-	l := &Leader{Config: c, kicked: make(chan struct{}, 1), suspicions: make(chan suspicion, suspicionsMax), ages: openEntryAges(c.Dir)}
+	l := &Leader{
+		Config:     c,
+		kicked:     make(chan struct{}, 1),
+		ages:       openEntryAges(c.Dir),
+		suspicions: make(chan suspicion, suspicionsMax),
+		votesLock:  make(chan struct{}, 1),
+	}
 	rand.Read(l.client[:])
 	return l
 }
@@ -120,7 +129,7 @@ func (l *Leader) runDueLeaderTasks(ctx context.Context, n *raftnode.Node, t *ten
 	if err := l.proposeFoundingIfNeeded(ctx, n); err != nil {
 		return err
 	}
-	if err := l.reconcileRaftConfig(ctx, n); err != nil {
+	if err := l.settleVotes(ctx, n); err != nil {
 		return err
 	}
 	return errors.Join(l.promoteLearners(ctx, n, t), l.removeExpiredPinsAndTokens(ctx, n, t), l.commitReports(ctx, n), l.commitAbsencesAndReturns(ctx, n), l.proposeStateComparison(ctx, n, t))

@@ -21,6 +21,8 @@ type View struct {
 	Members []report.Member
 	Up      map[pinset.Peer]bool
 	Ready   map[pinset.Peer]bool // learners with an up-to-date log
+	Behind  map[pinset.Peer]bool // online members for which IsBehind is true
+	Earlier map[pinset.Peer]bool // online members without report.Status.KeepsVotersOdd
 	Leader  pinset.Peer
 	Admins  int
 }
@@ -51,16 +53,18 @@ func PlanFor(v View, p Proposal) report.Plan {
 			admins--
 		}
 	}
+
 	safe := plan.Unsafe == ""
+	removesVoter := p.Role == 0 && i >= 0 && v.Members[i].Vote == pinset.Voter
 	switch {
 	case admins == v.Admins:
 	case admins == 0:
-		plan.markUnsafe("the group would be left without an admin, which it does not allow")
-		plan.LeavesNoAdmin = len(v.Members) > 1
+		plan.Unsafe = "the group would be left without an admin, which it does not allow"
+		plan.LeavesNoAdmin = true
 	case p.Role == 0 && len(v.Members) == 2: // one member remains, so do not ask for a second admin
 	case v.countAdminsUp(p.Peer) == 0:
 		plan.markUnsafe("no admin would be left that answers")
-	case admins == 1 && v.Up[p.Peer] && !plan.removesSpareVoter(v, p):
+	case admins == 1 && v.Up[p.Peer] && !removesVoter:
 		plan.markUnsafe("one admin would be left, one disk away from needing the recovery key")
 	case admins == 1:
 		plan.addWarning("there is one admin then, one disk away from needing the recovery key")
@@ -68,14 +72,6 @@ func PlanFor(v View, p Proposal) report.Plan {
 	plan.MoreAdmins = plan.Unsafe != "" && safe && admins < 2
 	plan.addVoterWarnings(v)
 	return report.Plan(plan)
-}
-
-// removesSpareVoter reports whether the proposal removes a voter that the group does not need: without this voter, at
-// least as many other voters may fail as now. If this removal leaves a single admin, PlanFor only warns, and
-// does not call the change unsafe.
-func (plan *draftPlan) removesSpareVoter(v View, p Proposal) bool {
-	i := slices.IndexFunc(v.Members, func(m report.Member) bool { return m.Peer == p.Peer })
-	return p.Role == 0 && i >= 0 && v.Members[i].Vote == pinset.Voter && plan.After.CanLose() > 0 && plan.After.CanLose() >= plan.Before.CanLose()
 }
 
 // countAdminsUp returns how many admins other than the given one may be online. Admins that are not members count
@@ -102,34 +98,63 @@ func countVotersAndOnline(members []report.Member, up map[pinset.Peer]bool) (q r
 	return q
 }
 
-// planRemoval computes the voters after the removal of m, and whether the removal is unsafe.
+// planRemoval computes the voters after the removal of m, and whether they could decide.
 func (plan *draftPlan) planRemoval(v View, m report.Member) {
-	plan.planLossOfVote(v, m)
-	if plan.Before.CanLose() > 0 && plan.After.CanLose() == 0 {
-		plan.markUnsafe("the group would stop if one of the %d remaining voters failed", plan.After.Voters)
+	v = v.without(m.Peer)
+	for i := range v.Members {
+		v.Members[i].AtOnce = false // see pinset.State.VotesAtOnce
+	}
+	plan.planVoters(v, m)
+}
+
+// planLossOfVote computes the voters if m may not vote any more, and whether they could decide.
+func (plan *draftPlan) planLossOfVote(v View, m report.Member) {
+	if m.Vote == pinset.Voter {
+		plan.planVoters(v.without(m.Peer), m)
 	}
 }
 
-// planLossOfVote computes the voters without m, and whether they could decide.
-func (plan *draftPlan) planLossOfVote(v View, m report.Member) {
-	if m.Vote != pinset.Voter {
-		return
+func (v View) without(p pinset.Peer) View {
+	v.Members = slices.DeleteFunc(slices.Clone(v.Members), func(m report.Member) bool { return m.Peer == p })
+	return v
+}
+
+// planVoters computes the voters among the members of rest, which lacks the member lost.
+func (plan *draftPlan) planVoters(rest View, lost report.Member) {
+	plan.After = countVotersAndOnline(rest.Members, rest.Up)
+	if lost.Vote == pinset.Voter {
+		plan.NewLeader = lost.Peer == rest.Leader
+		given := rest.countNewVotes(plan.After.Voters)
+		plan.After.Voters += given
+		plan.After.Up += given
+
+		switch after := plan.After; {
+		case after.Voters == 0:
+			plan.markUnsafe("no voter would be left")
+		case after.Up < after.Majority():
+			plan.markUnsafe("%d of %d voters would be up, and it takes %d to decide", after.Up, after.Voters, after.Majority())
+		}
 	}
-	plan.NewLeader = m.Peer == v.Leader
-	plan.After.Voters--
-	if v.Up[m.Peer] {
-		plan.After.Up--
-	}
-	given := v.countNewVotes(plan.After.Voters)
-	plan.After.Voters += given
-	plan.After.Up += given
-	after := plan.After
+
+	spare, found := rest.findSpareVoter()
 	switch {
-	case after.Voters == 0:
-		plan.markUnsafe("no voter would be left")
-	case after.Up < after.Majority():
-		plan.markUnsafe("%d of %d voters would be up, and it takes %d to decide", after.Up, after.Voters, after.Majority())
+	case !found:
+	case rest.mayGetEarlierLeader(plan.NewLeader):
+		plan.addWarning("a leader with an earlier release of p2pshare leaves the number of voters even: update the voters first")
+	default:
+		plan.After = countVotersAndOnline(rest.without(spare.Peer).Members, rest.Up)
+		plan.NewLeader = plan.NewLeader || spare.Peer == rest.Leader
+		plan.addWarning("%s gives up its vote until one more voter is invited, so that the number of voters is odd",
+			sharereport.MentionMember(string(spare.Peer)))
 	}
+}
+
+// mayGetEarlierLeader reports whether the member that leads after a change may run a release that takes no spare vote.
+func (v View) mayGetEarlierLeader(isElected bool) bool {
+	if !isElected {
+		return v.Earlier[v.Leader]
+	}
+	return slices.ContainsFunc(v.Members, func(m report.Member) bool { return m.Vote == pinset.Voter && v.Earlier[m.Peer] })
 }
 
 // countNewVotes returns how many of the learners that wait for a vote get one, given the number of voters.

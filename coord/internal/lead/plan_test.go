@@ -15,7 +15,7 @@ import (
 func membersOf(letters string) (list []report.Member, up map[pinset.Peer]bool) {
 	up = map[pinset.Peer]bool{}
 	for i, l := range letters {
-		m := report.Member{Peer: pinset.Peer(string(rune('a' + i))), Vote: pinset.Learner, Roles: pinset.RoleReader}
+		m := report.Member{Peer: pinset.Peer(string(rune('a' + i))), Vote: pinset.Learner, Roles: pinset.RoleReader, Index: uint64(i)}
 		switch l {
 		case 'V', 'v':
 			m.Vote = pinset.Voter
@@ -41,16 +41,16 @@ func TestPlanWarnsOfRisks(t *testing.T) {
 		unsafe   string // part of Plan.Unsafe
 		warnings string // parts of Plan.Warnings
 	}{
-		{"a live voter of three", "VVV", "ab", Proposal{Peer: "c"}, report.Quorum{Voters: 2, Up: 2}, 0, false, "one of the 2 remaining voters failed", "2 voters survive no more failures than 1"},
-		{"a dead voter of three", "VVv", "ab", Proposal{Peer: "c"}, report.Quorum{Voters: 2, Up: 2}, 0, false, "", "fewer than 3"},
+		{"a live voter of three", "VVV", "ab", Proposal{Peer: "c"}, report.Quorum{Voters: 1, Up: 1}, 0, false, "", "gives up its vote"},
+		{"a dead voter of three", "VVv", "ab", Proposal{Peer: "c"}, report.Quorum{Voters: 1, Up: 1}, 0, false, "", "fewer than 3"},
 		{"the last live one beside a dead one", "VVv", "ac", Proposal{Peer: "b"}, report.Quorum{Voters: 2, Up: 1}, 0, false, "1 of 2 voters would be up, and it takes 2", "voter c is down now"},
 		{"a live voter of three, whose vote another gets", "VVVW", "ab", Proposal{Peer: "c"}, report.Quorum{Voters: 3, Up: 3}, 1, false, "", ""},
-		{"a live voter of three, before the other has caught up", "VVVw", "ab", Proposal{Peer: "c"}, report.Quorum{Voters: 2, Up: 2}, 0, false, "one of the 2 remaining voters failed", ""},
+		{"a live voter of three, before the other has caught up", "VVVw", "ab", Proposal{Peer: "c"}, report.Quorum{Voters: 2, Up: 2}, 0, false, "", "2 voters survive no more failures than 1"},
 		{"a dead voter of three, whose vote another gets", "VVvW", "ab", Proposal{Peer: "c"}, report.Quorum{Voters: 3, Up: 3}, 1, false, "", ""},
-		{"a live voter of five", "VVVVV", "ab", Proposal{Peer: "e"}, report.Quorum{Voters: 4, Up: 4}, 1, false, "", "4 voters survive no more failures than 3"},
+		{"a live voter of five", "VVVVV", "ab", Proposal{Peer: "e"}, report.Quorum{Voters: 3, Up: 3}, 1, false, "", "gives up its vote"},
 		{"one of two", "VV", "ac", Proposal{Peer: "b"}, report.Quorum{Voters: 1, Up: 1}, 0, false, "", "fewer than 3"},
 		{"the only one", "V", "bc", Proposal{Peer: "a"}, report.Quorum{Voters: 0, Up: 0}, 0, true, "no voter would be left", ""},
-		{"the leader", "VVVVV", "bcd", Proposal{Peer: "a"}, report.Quorum{Voters: 4, Up: 4}, 1, true, "", ""},
+		{"the leader", "VVVVV", "bcd", Proposal{Peer: "a"}, report.Quorum{Voters: 3, Up: 3}, 1, true, "", ""},
 		{"a learner", "VVVL", "ab", Proposal{Peer: "d"}, report.Quorum{Voters: 3, Up: 3}, 1, false, "", ""},
 		{"no member", "VVV", "ab", Proposal{Peer: "x"}, report.Quorum{Voters: 3, Up: 3}, 1, false, "", "not a member"},
 		{"one of two admins", "VVVL", "ad", Proposal{Peer: "d"}, report.Quorum{Voters: 3, Up: 3}, 1, false, "one admin would be left", ""},

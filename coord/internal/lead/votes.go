@@ -42,11 +42,17 @@ func (l *Leader) reconcileRaftConfig(ctx context.Context, n *raftnode.Node) erro
 }
 
 // nextConfigChange returns the next change to Raft's configuration. Removals come first, so that a removed voter
-// does not count for the majority when a new one is added.
+// does not count for the majority when a new one is added. A revoked vote ends before a spare one, because the
+// member with the revoked vote may be offline.
 func nextConfigChange(members []pinset.Member, servers []raftnode.Server) (raftnode.Change, pinset.Peer, bool) {
 	for _, s := range servers {
 		if !slices.ContainsFunc(members, func(x pinset.Member) bool { return x.Peer == s.ID }) {
 			return raftnode.Remove, s.ID, true
+		}
+	}
+	for _, x := range members {
+		if !x.MayVote && slices.Contains(servers, raftnode.Server{ID: x.Peer, Votes: true}) {
+			return raftnode.Demote, x.Peer, true
 		}
 	}
 	for _, x := range members {
@@ -142,11 +148,8 @@ func (l *Leader) pollLearnerProgress(ctx context.Context, n *raftnode.Node, t *t
 }
 
 // PromoteSuccessor gives a vote to a waiting learner if this member is the only voter and is about to leave or
-// to lose its vote. Otherwise no voter would be left to give votes.
+// to lose its vote. Otherwise no voter would be left to give votes. The caller has called LockVotes.
 func (l *Leader) PromoteSuccessor(ctx context.Context, n *raftnode.Node, by pinset.Peer, leaves bool) error {
-	if n.HasOtherVoters() {
-		return nil
-	}
 	var members []pinset.Member
 	n.FSM.View(func(s *pinset.State) {
 		self := l.Self
@@ -155,6 +158,10 @@ func (l *Leader) PromoteSuccessor(ctx context.Context, n *raftnode.Node, by pins
 			members = s.Members()
 		}
 	})
+	if slices.ContainsFunc(members, func(x pinset.Member) bool { return x.Vote == pinset.Voter && x.Peer != l.Self }) {
+		return nil
+	}
+
 	for _, x := range members {
 		if x.Vote == pinset.Voter || !x.MayVote {
 			continue
@@ -201,9 +208,17 @@ func ExplainWaiting(members []report.Member, m report.Member) string {
 
 // RemoveVote removes the vote of a member that has lost its log. It returns the commit index after this change.
 func (l *Leader) RemoveVote(ctx context.Context, n *raftnode.Node, from pinset.Peer) (uint64, error) {
+	unlock, err := l.LockVotes(ctx)
+	if err != nil {
+		return 0, err
+	}
+	defer unlock()
+
 	if err := n.ReadIndex(ctx); err != nil {
 		return 0, err
 	}
+	l.spareKeptUntil = time.Now().Add(rejoinWait)
+
 	if x, _ := n.FSM.Member(from); x.Vote == pinset.Voter {
 		if err := l.proposeCommand(ctx, n, &pinset.SetMember{Peer: from, Vote: pinset.Learner}); err != nil {
 			return 0, err

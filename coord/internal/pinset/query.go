@@ -207,6 +207,14 @@ func (s *State) Tombstone(p Peer) (Tombstone, bool) {
 	return copyIfFound(s.tombstones.get(0, func(t *Tombstone) int { return cmp.Compare(t.Peer, p) }))
 }
 
+// LastRemoval returns the log index of the latest tombstone, or 0.
+func (s *State) LastRemoval() (index uint64) {
+	for t := range s.tombstones.all() {
+		index = max(index, t.Index)
+	}
+	return index
+}
+
 // Token returns a token, which may have been used already.
 func (s *State) Token(k Key) (Token, bool) { return copyIfFound(s.findToken(k)) }
 
@@ -246,15 +254,15 @@ func (s *State) MayRead(p Peer) bool {
 // ReadingOpen reports whether peers without a role may read.
 func (s *State) ReadingOpen() bool { return s.grantedRoles(Everyone).Has(RoleReader) }
 
-// VotesAtOnce reports whether a learner was invited with AsVoterAtOnce and has no vote yet. Other learners
-// have to wait if their vote would make the number of voters even.
+// VotesAtOnce reports whether a member that may vote was recently invited with AsVoterAtOnce, and no member was removed since
+// it joined. Other members have to wait if their vote would make the number of voters even.
 func (s *State) VotesAtOnce(m Member) bool {
-	if m.Vote == Voter || !m.MayVote {
+	if !m.MayVote {
 		return false
 	}
 	for t := range s.tokens.all() {
 		if t.Role == AsVoterAtOnce && t.UsedBy == m.Peer && t.UsedIndex == m.Index {
-			return true
+			return s.LastRemoval() < m.Index
 		}
 	}
 	return false

@@ -46,6 +46,15 @@ func (c Change) CheckPlan() error {
 	if c.Plan.Unsafe == "" {
 		return nil
 	}
+	refusal := fault.Errorf(fault.Refused, "%s", fault.OneLine(c.Plan.Unsafe))
+	takesLastVote := c.Op == "revoke" && c.Plan.Before.Voters > 0 && c.Plan.After.Voters == 0
+	switch { // the group refuses these changes even with --force
+	case c.Plan.LeavesNoAdmin:
+		return refusal.WithHint("first add another admin: p2pshare group grant DEVICE admin")
+	case takesLastVote:
+		return refusal.WithHint("first let a member that is online vote: p2pshare group grant DEVICE voter")
+	}
+
 	hint := "p2pshare group plan " + c.Op
 	if c.Op != "leave" {
 		hint += " " + string(c.Peer)
@@ -60,7 +69,7 @@ func (c Change) CheckPlan() error {
 	if c.Plan.MoreAdmins {
 		hint += "; to add another admin first: p2pshare group grant DEVICE admin"
 	}
-	return fault.Errorf(fault.Refused, "%s", fault.OneLine(c.Plan.Unsafe)).WithHint("%s", hint)
+	return refusal.WithHint("%s", hint)
 }
 
 // CheckLastCopies returns an error if a member that leaves or is removed has the last replica of a content.
