@@ -70,7 +70,8 @@ func changeSettings(con *console.Console, cmd *cobra.Command, values map[string]
 		return err
 	}
 	lastNetwork := readSavedNetwork(home)
-	if err := Save(path, values); err != nil {
+	groups, err := saveAndListGroups(home, values)
+	if err != nil {
 		return err
 	}
 	for _, key := range keys {
@@ -82,6 +83,7 @@ func changeSettings(con *console.Console, cmd *cobra.Command, values map[string]
 		}
 	}
 	noteIfNetworkLeft(con, home, lastNetwork)
+	warnAboutGroups(con, home, groups)
 	if len(applied) > 0 {
 		printApplied(con, false, "the running p2pshare uses it now")
 	}

@@ -40,7 +40,10 @@ func CloseNetwork(con *console.Console, cmd *cobra.Command) (made bool, _ error)
 	if err := createHome(s.Home); err != nil {
 		return false, err
 	}
-	return true, Save(s.FilePath(), map[string]any{"network_key": node.NewNetworkKey().Reveal()})
+
+	groups, err := saveAndListGroups(s.Home, map[string]any{"network_key": node.NewNetworkKey().Reveal()})
+	warnAboutGroups(con, s.Home, groups)
+	return true, err
 }
 
 // PrintNextStep prints which ports a bootstrap peer with these addresses needs, and asks for the line that follows.

@@ -126,6 +126,7 @@ func (st settingsStore) tryNetwork(ctx context.Context, line string) (attempt co
 		_, err := j.RememberPeers(st.Home)
 		return err
 	}
+	attempt.Groups = j.ListAffectedGroups(st.Home)
 	attempt.Silent, err = j.Try(ctx, st.con, config.Reread(st.con, st.Settings))
 	attempt.Answered = j.Answered
 	return attempt, err

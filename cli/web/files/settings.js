@@ -6,6 +6,7 @@ import { $, act, ask, h, setText, tell } from './dom.js'
 import { loadHere, setFolder } from './here.js'
 import { languages, t } from './lang.js'
 import { forgetLogin } from './session.js'
+import { setAlias, visible, whoAll } from './text.js'
 import { said } from './words.js'
 
 const mebibyte = 2 ** 20
@@ -77,8 +78,14 @@ async function joinNetwork() {
   })
   edited.delete('bootstrap')
   draw(now)
-  if (line) setText($('server-state'), [now.problem ? said(now.problem) : t.serverAnswered, now.closed_network ? t.inClosedNetwork : ''].join(' ').trim())
+  const state = [now.problem ? said(now.problem) : t.serverAnswered, now.closed_network ? t.inClosedNetwork : '', ...(now.groups ?? []).map(sayWhoNeedsLine)]
+  if (line) setText($('server-state'), state.join(' ').trim())
   tell(now.needs_restart ? t.afterRestart : t.settingSaved)
+}
+
+function sayWhoNeedsLine({ group, members }) {
+  for (const m of members) if (m.alias) setAlias(m.peer, visible(m.alias))
+  return t.groupNeedsLine(visible(group), whoAll(members.map(m => m.peer)))
 }
 
 // save changes some settings. If that fails, the fields show the previous ones again.

@@ -156,6 +156,22 @@ func Read(dir string, id GroupID) (f File, repaired, err error) {
 	return f, nil, errors.Join(err, copyErr)
 }
 
+// PeekAll returns the readable group.json of each group below dir. Unlike Read it repairs nothing, so another process may be
+// using the files.
+func PeekAll(dir string) (all []File) {
+	entries, _ := os.ReadDir(dir) // it does not exist before the first group
+	for _, e := range entries {
+		id, err := report.ParseGroupID(e.Name())
+		if err != nil {
+			continue
+		}
+		if _, f, err := readGroupFile(filepath.Join(dir, e.Name(), FileName), id); err == nil {
+			all = append(all, f)
+		}
+	}
+	return all
+}
+
 // restoreGroupFile writes the content of the intact file to path. It returns readErr, the result of reading path, with its own errors.
 func restoreGroupFile(path string, intact []byte, readErr error) error {
 	var asideErr error
