@@ -244,6 +244,7 @@ func TestOldVersionStaysUntilNewOneIsReplicated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorldOf(t, 3, func(_ int, p *testPeer) { p.prepare = func(c *Coord) { c.regret = 5 * time.Minute } })
 		id := w.createGroup(3)[0].ID()
+		w.storeVersion(id, "the first version, which stays", 10, 3, 3)
 		old := w.pinAt(0, id, "film", 3)
 		o := pinOf("film, as it is now")
 		o.Name = "nfilm"
@@ -306,13 +307,12 @@ func TestRestoredGroupKeepsUnknownReplicas(t *testing.T) {
 	})
 }
 
-// TestNewVersionHasRoomBesideTheOld replaces content that uses the members' full capacity. The old version is
-// deleted only after the new one is there, and does not prevent its download.
 func TestReplacedVersionStaysAsLongAsAnUnpinnedOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const day = 12 * time.Minute // a shorter one, because the test simulates all of it
 		w := newWorldOf(t, 1, func(_ int, p *testPeer) { p.prepare = func(c *Coord) { c.regret = day } })
 		id := w.createGroup(1)[0].ID()
+		w.storeVersion(id, "the first version, which stays", 10, 1, 1)
 		old := w.pinAt(0, id, "film", 1)
 		o := pinOf("film, emptied")
 		o.Name = "nfilm"
@@ -330,10 +330,13 @@ func TestReplacedVersionStaysAsLongAsAnUnpinnedOne(t *testing.T) {
 	})
 }
 
+// TestNewVersionHasRoomBesideTheOld replaces content that uses the members' full capacity. The old version is
+// deleted only after the new one is there, and does not prevent its download.
 func TestNewVersionHasRoomBesideTheOld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3)
 		id := w.createGroup(3)[0].ID() // 1 GiB each
+		w.storeVersion(id, "the first version, which stays", 10, 3, 3)
 		o := pinOf("film")
 		o.Size = 900 << 20
 		w.stores.offer(o.ID, true)
