@@ -100,7 +100,8 @@
 // After the opening, a stream of /p2pshare/raft/1 uses the network transport of hashicorp/raft, protocol
 // version 3. Only members that vote, or will vote, may open such a stream, because Raft trusts every message.
 // From the second epoch on, they must send "record". A member closes the stream if more than 256 KiB of
-// answers arrive between two requests.
+// answers arrive between two requests. A leader writes a long request in pieces of about one second, between
+// which heartbeats pass. Either member closes the stream if such a request stalls for 30 seconds.
 //
 // Request and Answer in internal/wire define the messages of /p2pshare/group/1. A voter forwards requests to
 // the leader if necessary, and names the client in "origin". Other members answer not_leader, with the leader

@@ -327,7 +327,7 @@ func (g *Group) findUnresponsiveMembers(n *raftnode.Node) (list []peer.ID) {
 		if s.ID == g.c.selfPeer() || (!leads && !s.Votes) || (leads && time.Since(n.LastAcked(s.ID)) <= over) {
 			continue
 		}
-		if p, err := peer.Decode(string(s.ID)); err == nil {
+		if p, err := peer.Decode(string(s.ID)); err == nil && time.Since(n.Carrier.BusyUntil(p)) > over {
 			list = append(list, p)
 		}
 	}

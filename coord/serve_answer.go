@@ -362,6 +362,7 @@ func (g server) answerStatus(n *raftnode.Node, origin requestOrigin) (wire.Answe
 	})
 
 	st.Applied = n.AppliedIndex()
+	st.CatchingUp = n.Carrier.IsCatchingUp()
 	st.LastTerm, st.Last = n.LastEntry()
 	if err != nil {
 		return wire.Answer{}, err

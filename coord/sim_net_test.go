@@ -141,6 +141,10 @@ func (c *simCarrier) Reset(drop func(peer.ID, bool) bool) {
 	}
 }
 
+func (c *simCarrier) BusyUntil(peer.ID) time.Time { return time.Time{} }
+
+func (c *simCarrier) IsCatchingUp() bool { return false }
+
 func (c *simCarrier) Mute(d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

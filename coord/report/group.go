@@ -92,6 +92,8 @@ type Status struct {
 	// KeepsVotersOdd means that this member, as leader, makes the number of voters odd after the loss of a voter. Members up to
 	// 0.4.0 do not.
 	KeepsVotersOdd bool `json:"keeps_voters_odd,omitempty"`
+	// CatchingUp means that this member has been receiving changes for seconds, usually over a slow connection.
+	CatchingUp bool `json:"catching_up,omitempty"`
 }
 
 // Freshness describes how current an answer is.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
@@ -322,12 +323,40 @@ type comparedSnapshots struct {
 func (s comparedSnapshots) Create(version raft.SnapshotVersion, index, term uint64, c raft.Configuration, at uint64, t raft.Transport) (raft.SnapshotSink, error) {
 	changed := false
 	applied := s.node.FSM.View(func(state *pinset.State) { _, changed = state.LastChange(index) })
-	if changed && index > applied {
-		if r := s.node.acks.raft.Load(); r == nil || r.CurrentTerm() != s.node.compared.Load() {
-			return nil, errNotCompared
-		}
+	if changed && index > applied && !s.node.awaitCompared() {
+		return nil, errNotCompared
 	}
 	return s.Snapshots.Create(version, index, term, c, at, t)
+}
+
+// compareWait is how long a leader's snapshot waits for MarkCompared. Raft receives all of a rejected snapshot, so
+// a rejection doubles the time that a member needs to catch up.
+const compareWait = 10 * time.Second
+
+// awaitCompared reports whether the present leader is known to have this member's changes. It does not wait for a
+// silent leader, because Raft can't vote meanwhile.
+func (n *Node) awaitCompared() bool {
+	r := n.acks.raft.Load()
+	if r == nil {
+		return false
+	}
+
+	began := time.Now()
+	term := r.CurrentTerm()
+	for n.compared.Load() != term {
+		waited := time.Since(began)
+		silence := min(waited, time.Since(r.LastContact()))
+		if waited > compareWait || silence > electionTimeout || r.CurrentTerm() != term {
+			return false
+		}
+
+		select {
+		case <-time.After(commitPause):
+		case <-n.acks.closed:
+			return false
+		}
+	}
+	return true
 }
 
 // MarkCompared records that the leader of this term has all changes that this member knows to be committed. Pass 0

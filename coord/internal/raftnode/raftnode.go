@@ -15,6 +15,7 @@
 // Begin reading with Open. hashicorp/raft v1.8.0 guarantees less than Raft's dissertation in two cases, which
 // are corrected here: how a leader checks that it still leads (acks.go), and which entries it reports as
 // committed (capCommitIndex). log.go lets a leader send entries while its own disk still writes them.
+// pace.go lets a member catch up over a slow connection.
 package raftnode
 
 import (
@@ -33,8 +34,8 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/raftlog"
 )
 
-// RPCTimeout is how long a member may take to answer a request. So it is also the time until a network failure that drops
-// packets is noticed.
+// RPCTimeout is how long a member may take to answer a request that has arrived. So it is also the time until a network
+// failure that drops packets is noticed.
 const RPCTimeout = 3 * time.Second
 
 // Other time limits. Those of elections are in election.go.

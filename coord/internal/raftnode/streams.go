@@ -25,9 +25,16 @@ type Streams struct {
 }
 
 // NewStreams returns a Carrier for the peer self. dial opens a stream to another member of the group. timeout
-// limits one request and its answer.
+// limits one request and its answer, apart from the time that a long request travels: see pace.go.
 func NewStreams(self peer.ID, timeout time.Duration, log *slog.Logger, dial func(context.Context, peer.ID) (network.Stream, error)) *Streams {
-	layer := &streamLayer{self: self, dial: dial, incoming: make(chan net.Conn), conns: map[*streamConn]struct{}{}}
+	layer := &streamLayer{
+		self:     self,
+		dial:     dial,
+		incoming: make(chan net.Conn),
+		conns:    map[*streamConn]struct{}{},
+		routes:   map[peer.ID]*route{},
+		asked:    map[peer.ID]time.Time{},
+	}
 	layer.ctx, layer.cancel = context.WithCancel(context.Background())
 	return &Streams{raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: layer, MaxPool: 3, Timeout: timeout, Logger: newRaftLogger(log),
@@ -67,6 +74,11 @@ type streamLayer struct {
 	mu    sync.Mutex
 	conns map[*streamConn]struct{} // guarded by mu
 	until time.Time                // guarded by mu: no streams are opened or accepted until this time; set by Mute
+
+	routes map[peer.ID]*route    // guarded by mu
+	asked  map[peer.ID]time.Time // guarded by mu: when the last bytes of a member's requests arrived
+
+	backlogAt time.Time // guarded by mu: when the last piece of a request arrived that took longer than backlogAfter
 }
 
 type peerAddr peer.ID
@@ -82,7 +94,7 @@ var ErrMuted = errors.New("this member does not answer while its disk hangs")
 // dialTimeout replaces Raft's time limit for a request, because a new connection needs several round trips.
 const dialTimeout = 5 * time.Second
 
-func (l *streamLayer) Dial(address raft.ServerAddress, _ time.Duration) (net.Conn, error) {
+func (l *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	to, err := peer.Decode(string(address))
 	if err != nil {
 		return nil, fmt.Errorf("member address %.70q is no device ID", address)
@@ -96,7 +108,55 @@ func (l *streamLayer) Dial(address raft.ServerAddress, _ time.Duration) (net.Con
 	if err != nil {
 		return nil, err
 	}
-	return l.trackStream(s, false)
+
+	c, err := l.trackStream(s, false)
+	if err != nil {
+		return nil, err
+	}
+	return &pacedConn{streamConn: c, route: l.findRoute(to), timeout: timeout, pieceSize: pieceMin}, nil
+}
+
+func (l *streamLayer) findRoute(to peer.ID) *route {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.routes[to] == nil {
+		l.routes[to] = new(route)
+	}
+	return l.routes[to]
+}
+
+func (l *streamLayer) BusyUntil(to peer.ID) time.Time {
+	r := l.findRoute(to)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.busyTill
+}
+
+func (l *streamLayer) recordRequest(from peer.ID, began time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.asked[from] = time.Now()
+	if time.Since(began) > backlogAfter {
+		l.backlogAt = time.Now()
+	}
+}
+
+func (l *streamLayer) IsCatchingUp() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return time.Since(l.backlogAt) < backlogPause
+}
+
+// hasRivalSince reports whether a member other than sender has sent a request after the given time.
+func (l *streamLayer) hasRivalSince(sender peer.ID, since time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for p, at := range l.asked {
+		if p != sender && at.After(since) {
+			return true
+		}
+	}
+	return false
 }
 
 // Serve passes an accepted stream to Raft. It returns when Raft or the peer has closed the stream, or ctx has
@@ -108,7 +168,7 @@ func (l *streamLayer) Serve(ctx context.Context, s network.Stream) error {
 	}
 	defer c.Close()
 	select {
-	case l.incoming <- c:
+	case l.incoming <- &servedConn{streamConn: c}:
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-l.ctx.Done():
@@ -238,6 +298,10 @@ type Carrier interface {
 	// Mute closes all streams for a while, so that the other members miss the heartbeats and elect another
 	// leader. This is needed because Raft can't transfer leadership while its main loop hangs in a write.
 	Mute(time.Duration)
+	// BusyUntil returns the time until which a long message may delay the heartbeats to a member.
+	BusyUntil(peer.ID) time.Time
+	// IsCatchingUp reports whether entries or a snapshot have been arriving here for seconds.
+	IsCatchingUp() bool
 }
 
 // learnerCarrier changes the answers of members without a vote, so that a faulty learner can't depose the

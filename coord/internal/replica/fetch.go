@@ -18,6 +18,10 @@ import (
 
 // startFetches starts the downloads in r.queue, as long as there are free slots.
 func (r *Replicator) startFetches(ctx context.Context) {
+	if r.Raft.Carrier.IsCatchingUp() {
+		return // downloads would take most of a slow connection from the log, and follow an outdated plan
+	}
+
 	for len(r.queue) > 0 && ctx.Err() == nil {
 		id := r.queue[0]
 		pin, pinned := r.State.Pin(id)
