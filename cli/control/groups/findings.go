@@ -72,6 +72,8 @@ func judgeQuorum(g *GroupStatus) finding.Kind {
 		return finding.GroupFails.Because(finding.Cause{Key: g.ProblemKey, Text: g.Problem, Remedy: g.Hint})
 	case g.Unreachable:
 		return finding.GroupUnreachable
+	case g.isBehind: // on its busy connection, members that are online may not have answered in time
+		return finding.DeviceBehind
 	case g.LedElsewhere:
 		return finding.GroupLedElsewhere
 	case g.Leader == "" && g.VotersUp > g.Voters/2:
@@ -157,9 +159,10 @@ const (
 	weakPinsAge   = 5 * time.Minute
 )
 
-// findWeakPins finds none in a group without a leader, because only a leader knows which replicas count.
+// findWeakPins finds none in a group without a leader, because only a leader knows which replicas count. A member
+// that is behind does not ask, because the long answer would hold up the changes that it lacks.
 func (s *Server) findWeakPins(ctx context.Context, g coord.Known, state *GroupStatus) (weak weakPins) {
-	if state.Pins == 0 || state.Leader == "" {
+	if state.Pins == 0 || state.Leader == "" || state.isBehind {
 		return weak
 	}
 	if old, ok := s.weak.Load(g.ID); ok && state.Pins > weakPinsCheap && time.Since(old.(weakPins).found) < weakPinsAge {

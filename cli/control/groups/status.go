@@ -13,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/coord/report"
+	"github.com/p2pshare/p2pshare/node/chans"
 )
 
 // GroupStatus is one line of GET /groups.
@@ -50,6 +51,7 @@ type GroupStatus struct {
 
 	LedElsewhere bool `json:"-"` // true: other members have a leader, but this peer has none
 
+	isBehind  bool     // see measureOwnLag
 	isPair    bool     // see the function isPair
 	cramped   []string // see coord.Status.Cramped
 	displaced []string // see coord.Status.Displaced
@@ -172,19 +174,63 @@ func (s *Server) pollMembers(ctx context.Context, g coord.Known) *GroupStatus {
 		line.displaced = append(line.displaced, own.Displaced...)
 		line.damaged = append(line.damaged, own.Damaged...)
 	}
+	line.measureOwnLag(ctx, cl, st, answered)
 	line.addAliases(s.cfg.Aliases.All())
-	line.LedElsewhere = !stopped && !g.Follows && line.Leader == "" && anyVoterHasLeader(members, answered)
+	line.LedElsewhere = !stopped && !line.isBehind && !g.Follows && line.Leader == "" && anyVoterHasLeader(members, answered)
 	if g.Follows && !slices.ContainsFunc(line.Members, func(m GroupMember) bool { return m.Up }) {
 		line.Leader = ""
 		line.Unreachable = true
 		line.Stale = true
 	}
 	noAdmin := line.areAllAdminsOffline(st.Admins)
-	line.NoAdmin = noAdmin && line.Leader != ""
+	line.NoAdmin = noAdmin && line.Leader != "" && !line.isBehind
 	if st.Admins == 1 && len(members) > 1 && !noAdmin {
 		line.addWarning("group.one_admin", "the group has only one admin: if that disk fails, changes to members need the recovery key; to add a second admin: p2pshare group grant DEVICE admin")
 	}
 	return line
+}
+
+const (
+	// behindAfter is how long a member may lack a committed change. In a healthy group it needs a tenth of a second.
+	behindAfter   = 2 * time.Second
+	lagCheckEvery = 20 * time.Millisecond
+)
+
+// measureOwnLag records whether this peer is behind. The parameter own is its status before the poll.
+func (line *GroupStatus) measureOwnLag(ctx context.Context, cl *coord.Client, own coord.Status, answered map[coord.Peer]coord.Status) {
+	self := slices.IndexFunc(line.Members, func(m GroupMember) bool { return m.Self && m.Up && !m.Stopped })
+	if self < 0 || (own.Leader == "" && !own.CatchingUp) {
+		return
+	}
+
+	// The member's own commit index can't tell, because the leader reports only those entries as committed that it has sent.
+	leader, hasAnswered := answered[own.Leader]
+	if !hasAnswered {
+		line.isBehind = own.CatchingUp
+		return
+	}
+
+	lag := awaitApplied(ctx, cl, leader.Commit)
+	line.isBehind = lag > 0
+	line.Members[self].Lag = lag
+}
+
+// awaitApplied waits for this peer to apply the log up to index, and returns how many entries it lacks after behindAfter.
+func awaitApplied(ctx context.Context, cl *coord.Client, index uint64) (lag uint64) {
+	began := time.Now()
+	tick := time.Tick(lagCheckEvery)
+	for {
+		own, _, err := cl.Status(ctx)
+		if err != nil || own.Applied >= index {
+			return 0
+		}
+		if own.CatchingUp || time.Since(began) >= behindAfter {
+			return index - own.Applied
+		}
+		if chans.Await(ctx, tick) != nil {
+			return 0
+		}
+	}
 }
 
 // leaderSilenceMax is how long a member may not have heard from its leader before its state counts as outdated.

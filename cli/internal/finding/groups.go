@@ -42,6 +42,12 @@ var (
 		remedy: NoAdminRemedy})
 )
 
+// DeviceBehind is about a member that has lacked committed changes for longer than a moment. It replaces the findings
+// about the quorum and the pins, because the member can't judge these.
+var DeviceBehind = declare(Kind{area: AreaGroup, key: "group.behind", weight: api.Warn,
+	text:   "this device is behind the group: it has not received the latest changes yet",
+	remedy: "leave it running, because it catches up automatically; if the problem lasts, use a faster connection, or update p2pshare on the other members"})
+
 // The pins of a group, and the disks of its members.
 var (
 	PinsLost = declare(Kind{area: AreaGroup, key: "group.pins_lost", weight: api.Fail,
