@@ -190,7 +190,8 @@ func newSlowGroup(t *testing.T, pins int, needsSnapshot bool) *slowGroup {
 	time.Sleep(15 * time.Second) // the others have taken their snapshots
 
 	if needsSnapshot {
-		g.changeLeader() // the first one has a message with entries ready for the absent member
+		g.changeLeader()             // the first one has a message with entries ready for the absent member
+		time.Sleep(10 * time.Second) // its last attempt to reach that member has ended
 	}
 	return g
 }
@@ -312,6 +313,22 @@ func TestLeaderThatDiesDuringASnapshotIsReplaced(t *testing.T) {
 			t.Errorf("the leader was replaced after %s, want at most three attempts", took)
 		}
 		g.eventually("the slow member has caught up", func() bool { return g.hashesAgree(living) })
+	})
+}
+
+func TestFormerLeaderEndsItsSnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newSlowGroup(t, 300, true)
+		g.startSlowMember()
+		s := g.awaitLongMessage()
+
+		g.changeLeader()
+		select {
+		case <-s.ended:
+		case <-time.After(3 * time.Second):
+			t.Error("the former leader still sends its snapshot")
+		}
+		g.eventually("the slow member has caught up", func() bool { return g.hashesAgree(g.groups) })
 	})
 }
 

@@ -145,6 +145,8 @@ func (c *simCarrier) BusyUntil(peer.ID) time.Time { return time.Time{} }
 
 func (c *simCarrier) IsCatchingUp() bool { return false }
 
+func (c *simCarrier) CancelLongMessages(peer.ID) {}
+
 func (c *simCarrier) Mute(d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

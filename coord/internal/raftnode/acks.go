@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/node/chans"
 )
@@ -53,7 +54,9 @@ type ack struct {
 func (t *ackCarrier) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	capCommitIndex(args, t.synced())
 	sent := time.Now()
-	if !isHeartbeat(args) {
+	if isHeartbeat(args) {
+		t.cancelIfDeposed(target, args.Term)
+	} else {
 		t.recordSentAppend(id, target, args)
 	}
 	err := t.Carrier.AppendEntries(id, target, args, resp)
@@ -73,6 +76,18 @@ func (t *ackCarrier) AppendEntries(id raft.ServerID, target raft.ServerAddress, 
 		t.acked.Ring()
 	}
 	return err
+}
+
+// cancelIfDeposed ends the long messages of a former leader. Raft would finish them, and send heartbeats until then. The
+// member could neither vote nor follow the next leader meanwhile.
+func (t *ackCarrier) cancelIfDeposed(target raft.ServerAddress, term uint64) {
+	r := t.raft.Load()
+	if r == nil || (r.State() == raft.Leader && r.CurrentTerm() == term) {
+		return
+	}
+	if to, err := peer.Decode(string(target)); err == nil {
+		t.CancelLongMessages(to)
+	}
 }
 
 func (t *ackCarrier) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {

@@ -39,6 +39,7 @@ type route struct {
 	written  uint64     // number of the last piece; a short message is one piece
 	arrived  uint64     // number of the last piece that is known to have arrived
 	advanced chans.Bell // rings when arrived rises
+	cancel   chans.Bell // ends the long messages that wait
 	busyTill time.Time  // time until which a long message may delay heartbeats
 }
 
@@ -120,6 +121,7 @@ func (c *pacedConn) numberPiece() {
 // awaitArrival waits until the pending bytes have arrived.
 func (c *pacedConn) awaitArrival() error {
 	stalled := time.After(stallMax)
+	cancelled := c.route.cancel.Next()
 	for {
 		c.route.mu.Lock()
 		advanced := c.route.advanced.Next()
@@ -136,6 +138,8 @@ func (c *pacedConn) awaitArrival() error {
 		case <-advanced:
 		case <-stalled:
 			return errStalled
+		case <-cancelled:
+			return ErrNotLeader
 		case <-c.closed:
 			return net.ErrClosed
 		}

@@ -132,6 +132,8 @@ func (l *streamLayer) BusyUntil(to peer.ID) time.Time {
 	return r.busyTill
 }
 
+func (l *streamLayer) CancelLongMessages(to peer.ID) { l.findRoute(to).cancel.Ring() }
+
 func (l *streamLayer) recordRequest(from peer.ID, began time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -300,6 +302,8 @@ type Carrier interface {
 	Mute(time.Duration)
 	// BusyUntil returns the time until which a long message may delay the heartbeats to a member.
 	BusyUntil(peer.ID) time.Time
+	// CancelLongMessages ends the messages to a member that are being sent in pieces.
+	CancelLongMessages(peer.ID)
 	// IsCatchingUp reports whether entries or a snapshot have been arriving here for seconds.
 	IsCatchingUp() bool
 }
