@@ -7,6 +7,7 @@ import { follower } from './followed.js'
 import { opener } from './here.js'
 import { invite } from './invitations.js'
 import { lang, t } from './lang.js'
+import { askToLeave, askToRemove, forget, hasStoppedStoring, storeAgain } from './membership.js'
 import { thumbnail } from './pictures.js'
 import { choosePin, pin, unpin } from './pins.js'
 import { showVersions } from './pinversions.js'
@@ -85,12 +86,15 @@ function makeGroup(g) {
   const form = h('div', { class: 'card' }, h('div', { class: 'row' }, choose, h('label', { class: 'check' }, sealed, t.sealIt)),
     h('details', {}, h('summary', {}, t.copiesByName), byName))
   const inviting = button(t.invite, t.inviteInto(visible(g.group)), () => invite(g))
+  const leaving = button(t.leaveDots, t.onThing(t.leave, visible(g.group)), () => askToLeave(g.group, g.members.find(m => m.self).peer))
+  const forgetting = button(t.forgetGroup, t.onThing(t.forgetGroup, visible(g.group)), () => forget(g.group))
   const more = h('p', { class: 'quiet' })
+  const lists = h('div', {}, h('h3', { class: 'part' }, t.keptCopies), h('div', {}, pins), more, h('h3', { class: 'part' }, t.members), members)
   const draw = () => pages(pins, pinned.get(g.id)?.pins ?? [], p => [p.id, p.name, p.sealed?.name].join(' '), p => makePin(() => g, p),
     pinned.has(g.id) ? t.noCopies : t.askingGroup, draw, 50)
   return {
-    element: h('div', {}, h('div', { class: 'item' }, h('div', { class: 'text' }, name, meta), h('div', { class: 'acts' }, inviting)),
-      wrong, form, h('h3', { class: 'part' }, t.keptCopies), h('div', {}, pins), more, h('h3', { class: 'part' }, t.members), members),
+    element: h('div', {}, h('div', { class: 'item' }, h('div', { class: 'text' }, name, meta), h('div', { class: 'acts' }, inviting, leaving, forgetting)),
+      wrong, form, lists),
     update(now) {
       g = now
       setText(name, '@' + visible(g.group) + (g.follows ? t.followed : ''))
@@ -101,6 +105,13 @@ function makeGroup(g) {
       wrong.className = g.findings?.some(f => f.state === 'fail') ? 'bad' : 'warn'
       form.hidden = !g.can_pin
       inviting.hidden = !g.can_invite
+      leaving.hidden = !g.members.some(m => m.self) || g.members.length === 1 // a group refuses to lose its last member
+
+      const isFormerMember = g.problem_key === 'group_removed'
+      forgetting.hidden = !isFormerMember
+      meta.hidden = isFormerMember
+      lists.hidden = isFormerMember
+
       keyed(members, g.members, m => m.peer, m => makeMember(() => g, m))
       draw()
       const left = pinned.get(g.id)?.more
@@ -125,21 +136,46 @@ function makeMember(group, m) {
   const name = h('bdi')
   const state = h('span', { class: 'tag' })
   const meta = h('p', { class: 'meta' })
+  const notes = h('p', { class: 'meta' })
   const grant = () => post('groups/grant', { group: group().group, peer: m.peer, role: 'admin' })
   const promote = button(t.makeAdmin, '', () => ask(t.makeAdminAsk(who(m.peer)), t.makeAdminMeans, t.makeAdmin, grant))
   promote.className = 'plain'
+  const remove = button(t.removeDots, '', () => askToRemove(group().group, m.peer))
+  const resume = button(t.storeAgain, '', () => storeAgain(group().group))
+  resume.hidden = true
   return {
-    element: h('li', { class: 'item' }, avatar(m.peer), h('div', { class: 'text' }, h('h3', {}, name, state), meta), h('div', { class: 'acts' }, promote)),
+    element: h('li', { class: 'item' }, avatar(m.peer), h('div', { class: 'text' }, h('h3', {}, name, state), meta, notes),
+      h('div', { class: 'acts' }, promote, remove, resume)),
     update(m) {
       const needsAdmin = group().can_invite && group().warnings_keys?.includes('group.one_admin')
       promote.hidden = !needsAdmin || hasRole(m, 'admin')
       promote.setAttribute('aria-label', t.onThing(t.makeAdmin, who(m.peer)))
+      remove.hidden = !group().can_invite || !!m.self
+      remove.setAttribute('aria-label', t.onThing(t.remove, who(m.peer)))
+      if (m.self) offerToStoreAgain(resume, group().group, m)
+
       setText(name, m.self ? t.thisDevice(who(m.peer)) : who(m.peer))
       setText(state, m.up ? t.online : t.offline)
       state.className = m.up ? 'tag ok' : 'tag bad'
-      setText(meta, [describeRoles(m), m.lag ? t.catchingUp : '', saidIn(m, 'waiting')].filter(Boolean).join(' · '))
+      setText(meta, describeRoles(m))
+      setText(notes, [m.lag ? t.catchingUp : '', saidIn(m, 'waiting')].filter(Boolean).join(' · '))
     },
   }
+}
+
+/**
+ * offerToStoreAgain shows a button if this computer has stopped storing copies. Its roles alone look as if it never stored any.
+ * @param {HTMLElement} resume
+ * @param {string} group
+ * @param {{ peer: string, roles: string }} self
+ * @returns {Promise<void>}
+ */
+async function offerToStoreAgain(resume, group, self) {
+  if (resume.dataset.roles === self.roles) return
+  resume.dataset.roles = self.roles
+
+  const hasStopped = !hasRole(self, 'storage') && await hasStoppedStoring(group, self.peer).catch(() => false) // the group shows its problem
+  if (resume.dataset.roles === self.roles) resume.hidden = !hasStopped
 }
 
 const healths = { ok: 'ok', copying: '', degraded: 'warn', lost: 'bad', 'no room': 'warn' }

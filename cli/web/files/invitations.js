@@ -10,6 +10,7 @@ import { visible, who } from './text.js'
 import { said } from './words.js'
 
 const validFor = 86400 // seconds
+const defaultRole = 'voter' // as in the terminal
 
 /**
  * invite asks which device to invite, and in which role.
@@ -18,7 +19,7 @@ const validFor = 86400 // seconds
  */
 export async function invite({ group, members = [] }) {
   const roles = h('fieldset', {}, h('legend', {}, t.theyMay), Object.entries(t.roles).map(([value, text]) =>
-    h('label', { class: 'check' }, h('input', { type: 'radio', name: 'role', value, checked: value === 'storage' }), text)))
+    h('label', { class: 'check' }, h('input', { type: 'radio', name: 'role', value, checked: value === defaultRole }), text)))
   const makeToken = async () => (await post('groups/invite', { group, role: roles.querySelector(':checked').value, ttl_s: validFor })).token
   const others = devices().filter(device => !members.some(member => member.peer === device.peer))
   const circles = others.length > 0 && [h('p', {}, t.pressToInvite), h('div', { class: 'circles' }, others.map(device => makeInviter(device, makeToken)))]
