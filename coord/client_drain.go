@@ -25,7 +25,8 @@ type Draining struct {
 // Drain moves this peer's replicas to other members, before it leaves the group. The group assigns no new
 // replicas to it, and it keeps the old ones until other members have them.
 //
-// progress, if not nil, is called each time the remaining replicas change. Drain returns when none remain, or
+// progress, if not nil, is called each time the remaining replicas change. A replica that every other member with
+// storage has does not remain, even if the pin wants more. Drain returns when none remain, or
 // when no other member has space for the remaining ones. After ctx has ended, replicas continue to move,
 // unless ChangeMember is called with NoStore false.
 func (cl *Client) Drain(ctx context.Context, progress func(Draining)) (_ Draining, err error) {
@@ -93,17 +94,18 @@ func (g *Group) measureDrainProgress(n *raftnode.Node) (d Draining, noStoreAppli
 		if !slices.Contains(p.Copies, self) && !forThisGroup {
 			continue
 		}
+
+		place, _ := plan.Place(p.ID)
+		isAwaited := slices.ContainsFunc(place.Holders, func(h pinset.Peer) bool { return !slices.Contains(p.Copies, h) })
+		isEverywhere := place.Lack == pinset.LackMembers && len(place.Holders) > 0 && !isAwaited
+		if isEverywhere {
+			continue // in a small group, there is nobody left to move it to
+		}
+
 		d.Contents++
 		d.Bytes += p.Size
-		if replica.MayDrop(state, plan, self, p.ID) {
-			continue // this replica is deleted as soon as the other members have proved theirs
-		}
-		place, _ := plan.Place(p.ID)
-		if place.Lack == pinset.LackNone {
-			continue
-		}
-		if !slices.ContainsFunc(place.Holders, func(h pinset.Peer) bool { return !slices.Contains(p.Copies, h) }) {
-			d.Short++ // all members that should store this content already do, and no other member can take it
+		if place.Lack != pinset.LackNone && !isAwaited {
+			d.Short++
 		}
 	}
 	return d, true

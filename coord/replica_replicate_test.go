@@ -395,14 +395,19 @@ func TestDrainMovesReplicas(t *testing.T) {
 			t.Errorf("a member that has left still holds %s", x.ID.Short())
 		}
 
-		// Four members leave one after the other. The third one can't, because two members can't store three
-		// replicas.
+		// The members drain one after the other. From the third on, those that stay already have everything.
 		if done, err := w.peers[3].Client(g.ID()).Drain(t.Context(), func(Draining) {}); err != nil || done.Contents != 0 {
 			t.Fatalf("the second Drain = %+v, %v", done, err)
 		}
-		done, err = w.peers[2].Client(g.ID()).Drain(t.Context(), func(Draining) {})
+		for _, i := range []int{2, 1} {
+			if done, err := w.peers[i].Client(g.ID()).Drain(t.Context(), nil); err != nil || done.Contents != 0 {
+				t.Errorf("Drain of member %d = %+v, %v", i, done, err)
+			}
+		}
+
+		done, err = w.peers[0].Client(g.ID()).Drain(t.Context(), nil)
 		if err != nil || done.Short != len(ids) || done.Contents != len(ids) {
-			t.Errorf("the third Drain = %+v, %v, want %d short", done, err, len(ids))
+			t.Errorf("the last Drain = %+v, %v, want %d short", done, err, len(ids))
 		}
 	})
 }

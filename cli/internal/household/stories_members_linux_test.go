@@ -15,6 +15,8 @@ func TestThirdMemberLeavesWithoutForce(t *testing.T) {
 		w.createGroup(ann, bob, cat)
 		w.repeatUntil(ann, "group status", "3 of 3 voters up")
 		w.expect(ann, exitDone, "group grant "+cat.id+" admin")
+		w.saveFile(ann, "notes.txt", "notes")
+		w.expect(ann, exitDone, "pin --wait notes.txt")
 
 		w.expect(cat, exitDone, "group leave --drain")
 		w.expect(ann, exitDone, "group status", "1 of 1 voters? up", "waiting for a vote: until one more voter is invited")

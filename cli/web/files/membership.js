@@ -80,7 +80,7 @@ async function drainAndLeave(group, force) {
     }, stop.signal)
   } catch (error) {
     if (error.reason !== 'no_space') throw error
-    // In a small group, each member has a copy already, so none can take another. This request refuses to take away a last copy.
+    // Copies for which no member has room stay behind. This request refuses to take away a last copy.
     return post('groups/leave', { group }, undefined, stop.signal)
   }
 }
