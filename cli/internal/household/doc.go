@@ -38,6 +38,15 @@
 //	handouts.go   what the audience of each command must get, and may get
 //	audiences.go  how strangers, receivers, guests and a group take their files
 //
+// In a fourth kind, the versions of two pinned folders pile up, while room is short and people unpin:
+//
+//	keeping_linux.go  the course of such a history, with its disks and time zones; begin here
+//	mishaps_linux.go  what people do in it, and what goes wrong
+//	listing.go        what pins NAME says
+//	register.go       the check that each listed version stays, unless a rule lets it go
+//	calendar.go       which versions the calendar keeps
+//	room.go           which versions a pin may displace, and which pins must succeed
+//
 // All devices share the working directory of the process, which is changed before each command. So only one history can run
 // in a process at a time.
 package household

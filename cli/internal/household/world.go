@@ -2,6 +2,7 @@ package household
 
 import (
 	"math/rand/v2"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -31,6 +32,8 @@ type world struct {
 	devices    []*device // those of people, strangers and bootstrap peers
 	joinLines  map[network]string
 	versions   int // the number of file contents that people have made
+
+	fullDisk atomic.Pointer[device] // the device whose disk is full, or nil; daemons read it
 }
 
 // A place is a local network.

@@ -52,6 +52,8 @@ func runEitherKind(t *testing.T, seed uint64) *Story {
 
 func TestNights(t *testing.T) { testHistories(t, RunNights, testset.Count(2, 6, 1000)) }
 
+func TestVersions(t *testing.T) { testHistories(t, RunVersions, testset.Count(2, 40, 1000)) }
+
 // A teller makes up the history of a seed.
 type teller func(t *testing.T, seed uint64) *Story
 

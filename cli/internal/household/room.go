@@ -1,0 +1,100 @@
+package household
+
+import (
+	"slices"
+	"strings"
+)
+
+// bookkeeping is the most that a member may need beyond the bytes of the files. It is less than a file of a keeper.
+const bookkeeping = 30 << 10
+
+// fits reports whether a member surely has room for some versions. They share equal files, unless they are sealed.
+func (r *register) fits(versions []*version) bool {
+	bytes := bookkeeping
+	isCounted := map[content]bool{}
+	for _, v := range versions {
+		if v.Sealed != nil {
+			bytes += v.Size
+			continue
+		}
+		for _, file := range v.files {
+			if !isCounted[file.content] {
+				bytes += len(file.content)
+			}
+			isCounted[file.content] = true
+		}
+	}
+	return bytes <= r.capacity
+}
+
+// checkDisplaced checks versions that went for a new one of their name: no more than needed, and each with a warning.
+func (r *register) checkDisplaced(displaced []*version, e event) {
+	if len(displaced) == 0 {
+		return
+	}
+	r.story.Counts["versions that were displaced"] += len(displaced)
+	if e.pinner == nil || e.command.exit != exitDone { // members have copied the pin after its command had given up
+		return
+	}
+
+	c := e.command
+	if newest := displaced[len(displaced)-1]; r.fits(append(r.listAll(), newest)) {
+		r.story.fail(displacedNeedlessly, c, "%s has displaced %s, for which there is room", c, newest)
+	}
+
+	warned := findAll(displacedPattern, c.screen.String())
+	for _, v := range displaced {
+		if !slices.ContainsFunc(warned, v.hasShortID) {
+			r.story.fail(displacedSilently, c, "%s does not say that %s goes", c, v)
+		}
+	}
+}
+
+// checkPinResult checks that a pin has failed only for versions that it may not displace, and names their owner. Call it before
+// the next look, and only while disks and capacities are as usual.
+func (r *register) checkPinResult(e event) {
+	c := e.command
+	if c.exit == exitDone {
+		return
+	}
+	r.story.Counts["pins that failed"]++
+
+	own := r.findHistory(e.pinner.folder)
+	needed := append(own.listIndispensable(e.pinner), r.describeNewVersion(e.pinner))
+	for _, h := range r.histories {
+		if h == own || !h.unpinnedAt.IsZero() {
+			continue
+		}
+		isInTheWay := len(h.versions) > 1 && r.fits(append(h.listCurrent(), needed...))
+		needed = append(needed, h.versions...)
+		if isInTheWay && !r.fits(needed) && !strings.Contains(c.screen.String(), h.name) {
+			r.story.fail(remedyMissing, c, "%s does not say that the versions of %s take the room", c, h.name)
+		}
+	}
+
+	if r.fits(needed) {
+		r.story.fail(pinRefused, c, "%s fails, although it fits beside all that must stay", c)
+	}
+}
+
+// listIndispensable returns the versions that an owner's pin may not displace: the first, and those of others, one of which has a
+// second name.
+func (h *history) listIndispensable(o *owner) []*version {
+	return slices.DeleteFunc(slices.Clone(h.versions), func(v *version) bool { return !v.isFirst && v.By == o.laptop.id })
+}
+
+func (h *history) listCurrent() []*version {
+	return slices.DeleteFunc(slices.Clone(h.versions), func(v *version) bool { return !v.Current })
+}
+
+// describeNewVersion returns what an owner has just tried to pin, as far as it matters for room.
+func (r *register) describeNewVersion(o *owner) *version {
+	v := &version{files: r.folders[o.laptop.id]}
+	if o.isSealing() {
+		v.Sealed = &struct{}{}
+		for _, file := range v.files {
+			v.Size += len(file.content) * 105 / 100
+		}
+	}
+	return v
+}
