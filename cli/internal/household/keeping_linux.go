@@ -84,7 +84,7 @@ func (w *world) sleepUntilSomeDay() {
 	w.moveTo(pick(w, zones))
 }
 
-// moveTo sets the time zone of all devices until the test ends, because a process has only one. They must be off.
+// moveTo sets the time zone of all devices until the test ends, because a process has only one.
 func (w *world) moveTo(zone *time.Location) {
 	before := time.Local
 	w.t.Cleanup(func() { time.Local = before })
@@ -106,6 +106,7 @@ func (w *world) addRandomKeepers() *keepers {
 	}
 	if k.bob.storesCopies {
 		k.bob.laptop = k.addLaptop("bob", fmt.Sprint(capacity))
+		k.register.storers++
 	}
 
 	k.owners = []*owner{k.ann, k.bob}

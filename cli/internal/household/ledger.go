@@ -3,14 +3,13 @@ package household
 import (
 	"path/filepath"
 	"slices"
-	"time"
 )
 
 // A ledger is the checker of a family's pins. It knows these rules of the manual:
 //
 //   - A name brings its newest version that has a complete copy.
-//   - The last version of each day stays for a week, which is longer than a history.
-//   - Without room, a version may go for a later one of the same person.
+//   - The first version of a name stays. The last one of each UTC day stays for a week, which is longer than a history.
+//   - Without room, another version may go for a later one of the same person.
 //   - Neither an empty mount point nor another person's job takes the last good version.
 type ledger struct {
 	story        *Story
@@ -83,7 +82,7 @@ func (l *ledger) checkVersions(c *command, name *owner, restored []snapshot) {
 	jobs := l.listJobs(name)
 	for i, j := range jobs {
 		later := jobs[i+1:]
-		standsIn := func(next *job) bool { return l.mayReplace(next, j) && next.isAmong(restored...) }
+		standsIn := func(next *job) bool { return i > 0 && l.mayReplace(next, j) && next.isAmong(restored...) }
 		switch {
 		case !j.isSafe || j.isUnpinned:
 		case j.isAmong(restored...):
@@ -101,7 +100,7 @@ func (l *ledger) mayReplace(later, j *job) bool {
 	if later.owner != j.owner || (later.isAccident && !j.isAccident) {
 		return false
 	}
-	return l.isRoomScarce || later.command.typedAt.Format(time.DateOnly) == j.command.typedAt.Format(time.DateOnly)
+	return l.isRoomScarce || later.command.typedAt.Truncate(day).Equal(j.command.typedAt.Truncate(day))
 }
 
 // classifyLoss names the likely cause of a missing version, from the jobs that came after it.

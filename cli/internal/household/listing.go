@@ -25,6 +25,7 @@ type listing struct {
 type versionRow struct {
 	ID, What, By                        string
 	Date                                time.Time
+	Copies                              []string
 	Size                                int
 	Current, Incomplete, Leaving, First bool
 	Sealed                              *struct{}

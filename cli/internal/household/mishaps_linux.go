@@ -14,8 +14,9 @@ import (
 const mishapTime = 16 * time.Second
 
 var (
-	undoPattern     = regexp.MustCompile(`to pin it again: p2pshare (.*)`)
-	firstRunPattern = regexp.MustCompile(`hint: first run p2pshare (.*)`)
+	undoPattern      = regexp.MustCompile(`to pin it again: p2pshare (.*)`)
+	roomTakerPattern = regexp.MustCompile(`earlier versions of "(.+?)"(?s:.*)p2pshare unpin NAME#ID`)
+	firstRunPattern  = regexp.MustCompile(`hint: first run p2pshare (.*)`)
 )
 
 // doings lists what keepers do in a sitting, and how often.
@@ -70,11 +71,7 @@ func (k *keepers) pinFolder(o *owner, flags ...string) *command {
 
 // typePin runs pin until it ends. The caller looks at the versions.
 func (k *keepers) typePin(o *owner, flags ...string) event {
-	replicas := "1"
-	if k.bob.storesCopies {
-		replicas = "2"
-	}
-	args := append([]string{"pin", o.folder, "--wait", "--replicas", replicas}, flags...)
+	args := append([]string{"pin", o.folder, "--wait", "--replicas", fmt.Sprint(k.register.storers)}, flags...)
 	if o.isSealing() {
 		args = append(args, "--sealed", "--recovery-file", o.paper, "--reader", "none")
 	}
@@ -88,24 +85,46 @@ func (k *keepers) typePin(o *owner, flags ...string) event {
 	return event{blame: lostToPin, command: c, pinner: o}
 }
 
-// followRemedy raises the capacities, as the screen of a failed pin must suggest. Then the same pin has to work.
+// followRemedy does one of the things that the screen of a failed pin suggests, and pins again.
 func (k *keepers) followRemedy(o *owner, failed *command) {
-	if !strings.Contains(failed.screen.String(), "--capacity") {
+	screen := failed.screen.String()
+	taker := roomTakerPattern.FindStringSubmatch(screen)
+	switch {
+	case taker != nil && k.happens(0.6):
+		k.deleteEarlierVersions(taker[1])
+		k.pinFolder(o, "--replace")
+	case strings.Contains(screen, "--capacity"):
+		k.raiseCapacities()
+		if c := k.pinFolder(o, "--replace"); c.exit != exitDone {
+			k.story.fail(commandFails, c, "%s fails although the capacity was raised", c)
+		}
+	default:
 		k.story.fail(remedyMissing, failed, "%s does not say how to get room", failed)
-		return
 	}
+}
 
+// deleteEarlierVersions leaves only the newest complete version of a name. Ann knows the sealed one by its plain name.
+func (k *keepers) deleteEarlierVersions(name string) {
+	if strings.HasPrefix(name, "sealed-") {
+		name = k.ann.folder
+	}
+	k.story.Counts["remedies: versions deleted"]++
+	for versions := k.register.listKept(name); len(versions) > 1; versions = k.register.listKept(name) {
+		i := slices.IndexFunc(versions, func(v *version) bool { return !v.Current })
+		if !k.removeVersion(versions[i]) {
+			return
+		}
+	}
+}
+
+func (k *keepers) raiseCapacities() {
+	k.story.Counts["remedies: capacities raised"]++
 	k.register.capacity += tightCapacity
 	k.setCapacity(k.nas, k.register.capacity)
 	if k.bob.storesCopies {
 		k.setCapacity(k.bob.laptop, k.register.capacity)
 	}
 	time.Sleep(settleTime)
-
-	k.story.Counts["remedies that were followed"]++
-	if c := k.pinFolder(o, "--replace"); c.exit != exitDone {
-		k.story.fail(commandFails, c, "%s fails although the capacity was raised", c)
-	}
 }
 
 func (k *keepers) setCapacity(d *device, bytes int) {
@@ -231,16 +250,18 @@ func (k *keepers) regretUnpin() {
 // unpinVersion removes the current version, the oldest or any other one.
 func (k *keepers) unpinVersion() {
 	versions := k.register.listKept(k.ann.folder)
-	if len(versions) < 2 || !k.register.isPinned(k.ann.folder) {
+	if len(versions) < 2 || !slices.ContainsFunc(versions, func(v *version) bool { return v.Current }) {
 		k.runJob(k.ann)
 		return
 	}
 
 	v := pick(k.world, []*version{versions[0], versions[len(versions)-1], pick(k.world, versions)})
-	args := []string{"unpin", v.What}
-	if k.happens(0.5) {
-		args = append(args, "--now")
-	}
+	k.removeVersion(v, pick(k.world, [][]string{nil, {"--now"}})...)
+}
+
+// removeVersion types unpin NAME#ID, and reports whether that has worked.
+func (k *keepers) removeVersion(v *version, flags ...string) bool {
+	args := append([]string{"unpin", v.What}, flags...)
 	c := k.runUnattended(k.ann.laptop, args...)
 	if first := firstRunPattern.FindStringSubmatch(c.screen.String()); first != nil { // the version has a second name
 		k.runUnattended(k.ann.laptop, splitWords(first[1])...)
@@ -248,9 +269,10 @@ func (k *keepers) unpinVersion() {
 	}
 	if c.exit != exitDone {
 		k.story.fail(commandFails, c, "%s fails", c)
-		return
+		return false
 	}
 
 	time.Sleep(settleTime)
 	k.look(event{blame: lostToUnpinOfOther, command: c, named: v})
+	return true
 }

@@ -17,6 +17,7 @@ import (
 type register struct {
 	story     *Story
 	capacity  int                 // of each member that stores, in bytes
+	storers   int                 // the number of members that store
 	folders   map[string]snapshot // what each device has pinned last, by its ID
 	histories map[string]*history // by name
 }
@@ -50,7 +51,7 @@ type event struct {
 }
 
 func newRegister(story *Story, capacity int) *register {
-	return &register{story: story, capacity: capacity, folders: map[string]snapshot{}, histories: map[string]*history{}}
+	return &register{story: story, capacity: capacity, storers: 1, folders: map[string]snapshot{}, histories: map[string]*history{}}
 }
 
 func (r *register) findHistory(name string) *history {
@@ -189,7 +190,9 @@ func (r *register) checkMissing(h *history, missing []*version, now listing, e e
 			r.story.fail(h.classifyLoss(v, e), e.findScreen(now), "%s is gone", v)
 		}
 	}
-	r.checkDisplaced(displaced, e)
+	if slices.Contains(grown, h.name) {
+		r.checkDisplaced(displaced, e)
+	}
 }
 
 // mayThin reports whether the calendar lets a version go at some time.

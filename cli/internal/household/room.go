@@ -29,23 +29,25 @@ func (r *register) fits(versions []*version) bool {
 
 // checkDisplaced checks versions that went for a new one of their name: no more than needed, and each with a warning.
 func (r *register) checkDisplaced(displaced []*version, e event) {
-	if len(displaced) == 0 {
-		return
-	}
 	r.story.Counts["versions that were displaced"] += len(displaced)
 	if e.pinner == nil || e.command.exit != exitDone { // members have copied the pin after its command had given up
 		return
 	}
 
 	c := e.command
-	if newest := displaced[len(displaced)-1]; r.fits(append(r.listAll(), newest)) {
-		r.story.fail(displacedNeedlessly, c, "%s has displaced %s, for which there is room", c, newest)
-	}
-
 	warned := findAll(displacedPattern, c.screen.String())
 	for _, v := range displaced {
+		if r.fits(append(r.listAll(), v)) {
+			r.story.fail(displacedNeedlessly, c, "%s has displaced %s, for which there is room", c, v)
+		}
 		if !slices.ContainsFunc(warned, v.hasShortID) {
 			r.story.fail(displacedSilently, c, "%s does not say that %s goes", c, v)
+		}
+	}
+
+	for _, v := range r.listAll() {
+		if slices.ContainsFunc(warned, v.hasShortID) && len(v.Copies) >= r.storers {
+			r.story.fail(displacedSilently, c, "%s says that %s goes, but all members still have it", c, v)
 		}
 	}
 }

@@ -76,11 +76,18 @@ func TestHistoryOfTwoNightsIsScrubbed(t *testing.T) {
 		f := w.foundFamily("--capacity", "1M")
 		w.writeDocument(filepath.Join(f.nas.dir, "Photos", "old.jpg"), documentSize)
 		var days []string
-		for range 6 {
+		var first string
+		for night := range 6 {
 			f.sleepUntilEvening()
 			time.Sleep(time.Minute + settleTime) // scrubbing begins within a minute
 			w.writeDocument(filepath.Join(f.nas.dir, "Photos", "new.jpg"), 400<<10)
 			w.expect(f.nas, exitDone, "pin Photos --replace --replicas 1 --wait")
+			switch night {
+			case 0:
+				first = versionPattern.FindString(w.expect(f.nas, exitDone, "pins Photos"))
+			case 1:
+				w.expect(f.nas, exitDone, "unpin "+first) // it would stay
+			}
 			days = append(days, w.capture(f.nas, "pins --explain --json", `"verified": ?"([-\d]+)T`))
 		}
 		if len(slices.Compact(slices.Clone(days))) != 2 {
@@ -93,10 +100,16 @@ func TestHistoryWithoutRoomHasItsPlainName(t *testing.T) {
 	tellStory(t, func(w *world) {
 		f := w.foundFamily("--capacity", "1M")
 		ann := f.addLaptop("ann", "")
-		for range 2 {
-			w.writeDocument(filepath.Join(ann.dir, "Taxes", "form.pdf"), 600<<10)
+		pin := func(size int) {
+			w.writeDocument(filepath.Join(ann.dir, "Taxes", "form.pdf"), size)
 			w.expect(ann, exitDone, "pin Taxes --replace --replicas 1 --wait --sealed --recovery-file ../paper --reader none")
 		}
+		pin(documentSize)
+		first := versionPattern.FindString(w.expect(ann, exitDone, "pins Taxes"))
+		pin(600 << 10)
+		w.expect(f.nas, exitDone, "group grant "+ann.id+" admin")
+		w.expect(ann, exitDone, "unpin "+first) // no version could displace it
+		pin(600 << 10)
 		time.Sleep(time.Minute)
 		w.awaitText(w.launch(ann, "doctor"), "room for an earlier version of Taxes")
 		w.awaitText(w.launch(f.nas, "doctor"), "room for an earlier version of sealed-")

@@ -84,9 +84,10 @@ func TestLossOfAVersionForRoomIsNamed(t *testing.T) {
 			w.writeDocument(filepath.Join(ann.dir, "Photos", "album"), size)
 			return w.expect(ann, exitDone, "pin Photos --replace --replicas 1 --wait", patterns...)
 		}
+		pin(1 << 10) // the first version always stays
 		pin(600 << 10)
 		date := w.capture(ann, "pins Photos", `(\w+ [-\d]+ \d+:\d+)`)
-		w.refute(pin(1<<10)+pin(1<<10), "lack of room")
-		pin(600<<10, "deleted the version of "+date+" for lack of room")
+		w.refute(pin(1<<10)+pin(1<<10), "warning")
+		pin(600<<10, "to make room for this version, .* deletes the version of "+date)
 	})
 }

@@ -23,6 +23,10 @@ func TestThirtyNights(t *testing.T) {
 	const filesInSoak, fileSize, growthMax = 1000, 19 << 20 / 1000, 1.25
 	fileCount := testset.Count(0, 100, filesInSoak)
 	tellStory(t, func(w *world) {
+		w.moveTo(time.UTC)
+		for time.Now().Weekday() != time.Wednesday || time.Now().Add(day).Day() != 1 { // no month ends before the last week
+			time.Sleep(day)
+		}
 		f := w.foundFamily()
 		bob := f.addLaptop("bob", "1G")
 		ann := &owner{name: "ann", laptop: f.addLaptop("ann", ""), folder: "Documents"}
@@ -82,7 +86,7 @@ func TestThirtyNights(t *testing.T) {
 		restore(pinned[lastTuesday], "tuesday", "--at tuesday", "version of Tuesday")
 		restore(pinned[firstSunday], "first-week", "--at 27d", "version of Sunday")
 		days := findAll(weekdayPattern, w.expect(ann.laptop, exitDone, "pins Documents"))
-		if got, want := strings.Join(days, " "), "Sat Fri Thu Wed Tue Mon Sun Sat Fri Sun Sun Sun"; got != want {
+		if got, want := strings.Join(days, " "), "Sat Fri Thu Wed Tue Mon Sun Sat Fri Sun Sun Sun Fri"; got != want {
 			t.Errorf("the versions are of %s, want %s", got, want)
 		}
 

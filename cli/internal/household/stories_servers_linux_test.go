@@ -232,7 +232,11 @@ func TestNameWithoutRoomForHistoryIsReported(t *testing.T) {
 			return strings.Contains(w.expect(ann, exitDone, "pin Photos --replace --replicas 1 --wait"), warning)
 		}
 		isFinding := func() bool { return strings.Contains(w.awaitEnd(w.launch(ann, "doctor")), warning) }
-		if overwrite(6) || overwrite(3) || overwrite(3) || isFinding() {
+		overwrite(1)
+		first := versionPattern.FindString(w.expect(ann, exitDone, "pins Photos"))
+		hasWarned := overwrite(6)
+		w.expect(f.nas, exitDone, "unpin "+first) // no version could displace it
+		if hasWarned || overwrite(3) || overwrite(3) || isFinding() {
 			t.Error("there is a warning, although one earlier version fits")
 		}
 		if !overwrite(6) {
