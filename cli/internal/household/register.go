@@ -128,11 +128,14 @@ func (h *history) followUnpin(now listing) {
 	}
 }
 
-// addVersions enters what is complete for the first time, and reports whether there is any.
+// addVersions enters what is complete for the first time, and reports whether a member has stored a new version.
 func (r *register) addVersions(h *history, now listing, e event) (hasGrown bool) {
 	for _, line := range slices.Backward(now.rows) {
-		isKnown := slices.ContainsFunc(h.versions, func(v *version) bool { return v.ID == line.ID })
-		if isKnown || line.Incomplete {
+		if line.Incomplete {
+			continue
+		}
+		if i := slices.IndexFunc(h.versions, func(v *version) bool { return v.ID == line.ID }); i >= 0 {
+			hasGrown = hasGrown || (line.Current && len(line.Copies) > len(h.versions[i].Copies))
 			continue
 		}
 

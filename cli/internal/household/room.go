@@ -5,12 +5,15 @@ import (
 	"strings"
 )
 
-// bookkeeping is the most that a member may need beyond the bytes of the files. It is less than a file of a keeper.
-const bookkeeping = 30 << 10
+// The most that a member may need beyond the bytes of the files, because a disk stores whole blocks.
+const (
+	fileOverhead    = 5 << 10
+	versionOverhead = 4 * fileOverhead // for its lists
+)
 
 // fits reports whether a member surely has room for some versions. They share equal files, unless they are sealed.
 func (r *register) fits(versions []*version) bool {
-	bytes := bookkeeping
+	bytes := versionOverhead * len(versions)
 	isCounted := map[content]bool{}
 	for _, v := range versions {
 		if v.Sealed != nil {
@@ -19,7 +22,7 @@ func (r *register) fits(versions []*version) bool {
 		}
 		for _, file := range v.files {
 			if !isCounted[file.content] {
-				bytes += len(file.content)
+				bytes += len(file.content) + fileOverhead
 			}
 			isCounted[file.content] = true
 		}
@@ -95,7 +98,7 @@ func (r *register) describeNewVersion(o *owner) *version {
 	if o.isSealing() {
 		v.Sealed = &struct{}{}
 		for _, file := range v.files {
-			v.Size += len(file.content) * 105 / 100
+			v.Size += len(file.content) * 110 / 100
 		}
 	}
 	return v

@@ -131,10 +131,20 @@ func TestNoVersionTakesThePlaceOfTheFirst(t *testing.T) {
 	tellDiary(t, func(d *diary) {
 		v := d.pinSeveral(3, documentSize)
 		d.expect(d.ann, exitDone, "unpin "+v[0])
+		time.Sleep(settleTime)
 		d.sleep(2 * day)
 		d.expectVersions(v[2])
 		d.refute(d.expect(d.ann, exitDone, "pins diary --json"), `"first"`)
 		d.refute(d.expect(d.ann, exitDone, "pin diary"+d.flags), deletionAdvice)
+	})
+}
+
+func TestDeletedVersionStaysDeletedIfItsMemberStopsAtOnce(t *testing.T) {
+	tellDiary(t, func(d *diary) {
+		v := d.pinSeveral(2, documentSize)
+		d.expect(d.ann, exitDone, "unpin "+v[0], "^deleted ")
+		d.sleep(time.Hour)
+		d.expectVersions(v[1])
 	})
 }
 
