@@ -56,7 +56,7 @@ func TestSealedPinEndsWhenItIsLost(t *testing.T) {
 			}
 		}
 		w.expect(ann, exitNotFound, pinSealed, "the members have lost the copies of plan.txt")
-		w.expect(ann, exitDone, pinSealed, "you can delete")
+		w.expect(ann, exitDone, pinSealed, "3 of 3 are verified: they match") // the lost version was the first
 	})
 }
 

@@ -100,18 +100,12 @@ func TestHistoryWithoutRoomHasItsPlainName(t *testing.T) {
 	tellStory(t, func(w *world) {
 		f := w.foundFamily("--capacity", "1M")
 		ann := f.addLaptop("ann", "")
-		pin := func(size int) {
+		for _, size := range []int{documentSize, 600 << 10, 600 << 10} {
 			w.writeDocument(filepath.Join(ann.dir, "Taxes", "form.pdf"), size)
 			w.expect(ann, exitDone, "pin Taxes --replace --replicas 1 --wait --sealed --recovery-file ../paper --reader none")
 		}
-		pin(documentSize)
-		first := versionPattern.FindString(w.expect(ann, exitDone, "pins Taxes"))
-		pin(600 << 10)
-		w.expect(f.nas, exitDone, "group grant "+ann.id+" admin")
-		w.expect(ann, exitDone, "unpin "+first) // no version could displace it
-		pin(600 << 10)
 		time.Sleep(time.Minute)
-		w.awaitText(w.launch(ann, "doctor"), "room for an earlier version of Taxes")
-		w.awaitText(w.launch(f.nas, "doctor"), "room for an earlier version of sealed-")
+		w.awaitText(w.launch(ann, "doctor"), "earlier versions of Taxes were deleted")
+		w.awaitText(w.launch(f.nas, "doctor"), "earlier versions of sealed-")
 	})
 }

@@ -139,6 +139,18 @@ func TestNoVersionTakesThePlaceOfTheFirst(t *testing.T) {
 	})
 }
 
+func TestUndoneUnpinMakesNoVersionTheFirst(t *testing.T) {
+	tellDiary(t, func(d *diary) {
+		v := d.pinSeveral(3, documentSize)
+		for _, what := range []string{v[0], "diary"} {
+			d.expect(d.ann, exitDone, "unpin "+what)
+			time.Sleep(settleTime)
+		}
+		d.pinSeveral(1, documentSize)
+		d.refute(d.expect(d.ann, exitDone, "pins diary --json"), `"first"`)
+	})
+}
+
 func TestDeletedVersionStaysDeletedIfItsMemberStopsAtOnce(t *testing.T) {
 	tellDiary(t, func(d *diary) {
 		v := d.pinSeveral(2, documentSize)

@@ -221,7 +221,8 @@ func TestLastCopyOfAVersionIsNotGivenUp(t *testing.T) {
 }
 
 func TestNameWithoutRoomForHistoryIsReported(t *testing.T) {
-	const warning = "room for an earlier version of Photos"
+	const warning = "to make room for this version"
+	const finding = "earlier versions of Photos were deleted"
 	tellStory(t, func(w *world) {
 		f := w.foundFamily("--capacity", "1M")
 		ann := f.addLaptop("ann", "")
@@ -231,13 +232,9 @@ func TestNameWithoutRoomForHistoryIsReported(t *testing.T) {
 			}
 			return strings.Contains(w.expect(ann, exitDone, "pin Photos --replace --replicas 1 --wait"), warning)
 		}
-		isFinding := func() bool { return strings.Contains(w.awaitEnd(w.launch(ann, "doctor")), warning) }
-		overwrite(1)
-		first := versionPattern.FindString(w.expect(ann, exitDone, "pins Photos"))
-		hasWarned := overwrite(6)
-		w.expect(f.nas, exitDone, "unpin "+first) // no version could displace it
-		if hasWarned || overwrite(3) || overwrite(3) || isFinding() {
-			t.Error("there is a warning, although one earlier version fits")
+		isFinding := func() bool { return strings.Contains(w.awaitEnd(w.launch(ann, "doctor")), finding) }
+		if overwrite(1) || overwrite(6) || overwrite(2) || isFinding() {
+			t.Error("there is a warning, although all versions fit")
 		}
 		if !overwrite(6) {
 			t.Error("pin does not say that the earlier versions go")
