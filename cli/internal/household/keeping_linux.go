@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -164,16 +163,6 @@ func (k *keepers) look(after event) {
 		}
 	}
 	k.register.compare(lists, after)
-}
-
-func (w *world) listName(d *device, name string) listing {
-	c := d.start(strings.NewReader(""), "pins", name, "--json")
-	w.story.keepScreen(c)
-	w.await(c)
-	if c.isRunning() || (c.exit != exitDone && c.exit != exitNotFound) {
-		w.story.fail(commandFails, c, "%s fails", c)
-	}
-	return readListing(c)
 }
 
 // fetchAllVersions downloads each listed version, after the people have deleted their folders.

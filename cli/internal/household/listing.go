@@ -31,6 +31,16 @@ type versionRow struct {
 	Sealed                              *struct{}
 }
 
+func (w *world) listName(d *device, name string) listing {
+	c := d.start(strings.NewReader(""), "pins", name, "--json")
+	w.story.keepScreen(c)
+	w.await(c)
+	if c.isRunning() || (c.exit != exitDone && c.exit != exitNotFound) {
+		w.story.fail(commandFails, c, "%s fails", c)
+	}
+	return readListing(c)
+}
+
 func readListing(c *command) listing {
 	l := listing{command: c}
 	for line := range strings.Lines(c.screen.String()) {

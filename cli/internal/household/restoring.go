@@ -85,6 +85,7 @@ func (f *family) restorePlain(pins *command, o *owner) []string {
 func (f *family) restoreSealed(pins *command, o *owner) []string {
 	d := pins.device
 	dates := findAll(datePattern, f.listVersions(pins, "sealed-"))
+	dates = append(dates, f.listFirstDates(pins)...)
 	d.switchOff() // a restore runs a peer of its own, and a simulated machine has only one port for peers
 	d.machine.Plug(f.home.wires, d.host)
 	restore := []string{"group", "restore", "--sealed", "--key", o.paper}
@@ -99,6 +100,22 @@ func (f *family) restoreSealed(pins *command, o *owner) []string {
 		folders = append(folders, saved...)
 	}
 	return folders
+}
+
+// listFirstDates returns the exact time of the first version of each sealed name, because a later one may be of the same minute.
+func (f *family) listFirstDates(pins *command) (dates []string) {
+	for _, pin := range pinPattern.FindAllStringSubmatch(pins.screen.String(), -1) {
+		name := pin[2]
+		if !strings.HasPrefix(name, "sealed-") {
+			continue
+		}
+		for _, r := range f.listName(pins.device, name).rows {
+			if r.First && !r.Current && !r.Incomplete {
+				dates = append(dates, r.Date.Format(time.RFC3339Nano))
+			}
+		}
+	}
+	return dates
 }
 
 // listVersions returns the lines for the complete versions of each name that pins has listed, and that begins with prefix.
