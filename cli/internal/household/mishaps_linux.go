@@ -92,7 +92,7 @@ func (k *keepers) followRemedy(o *owner, failed *command) {
 	switch {
 	case taker != nil && k.happens(0.6):
 		k.deleteEarlierVersions(taker[1])
-		k.pinFolder(o, "--replace")
+		k.pinFolder(o, "--replace") // its check demands success if it fits now
 	case strings.Contains(screen, "--capacity"):
 		k.raiseCapacities()
 		if c := k.pinFolder(o, "--replace"); c.exit != exitDone {

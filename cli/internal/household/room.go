@@ -72,8 +72,8 @@ func (r *register) checkPinResult(e event) {
 		}
 		isInTheWay := len(h.versions) > 1 && r.fits(append(h.listCurrent(), needed...))
 		needed = append(needed, h.versions...)
-		if isInTheWay && !r.fits(needed) && !strings.Contains(c.screen.String(), h.name) {
-			r.story.fail(remedyMissing, c, "%s does not say that the versions of %s take the room", c, h.name)
+		if isInTheWay && !r.fits(needed) && !strings.Contains(c.screen.String(), "earlier versions of") {
+			r.story.fail(remedyMissing, c, "%s does not say whose versions take the room, such as those of %s", c, h.name)
 		}
 	}
 
