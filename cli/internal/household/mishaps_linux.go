@@ -236,7 +236,7 @@ func (k *keepers) regretUnpin() {
 		return
 	}
 	c := k.runUnattended(k.ann.laptop, undo...)
-	if k.register.isPinned(k.ann.folder) && strings.Contains(c.screen.String(), "with --replace") {
+	if k.register.isPinned(k.ann.folder) && strings.Contains(c.screen.String(), "--replace") {
 		c = k.runUnattended(k.ann.laptop, append(undo, "--replace")...)
 	}
 	k.story.Counts["undos of unpin"]++
