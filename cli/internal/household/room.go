@@ -82,10 +82,12 @@ func (r *register) checkPinResult(e event) {
 	}
 }
 
-// listIndispensable returns the versions that an owner's pin may not displace: the first, and those of others, one of which has a
-// second name.
+// listIndispensable returns the versions that an owner's pin may not displace: the first, and those that may have a second name.
 func (h *history) listIndispensable(o *owner) []*version {
-	return slices.DeleteFunc(slices.Clone(h.versions), func(v *version) bool { return !v.isFirst && v.By == o.laptop.id })
+	if slices.ContainsFunc(h.versions, func(v *version) bool { return v.By != o.laptop.id }) {
+		return slices.Clone(h.versions)
+	}
+	return slices.DeleteFunc(slices.Clone(h.versions), func(v *version) bool { return !v.isFirst })
 }
 
 func (h *history) listCurrent() []*version {
