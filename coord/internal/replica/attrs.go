@@ -53,11 +53,20 @@ func (r *Replicator) AwaitsAttrs(pin pinset.Pin) bool {
 	return r.lacksAttrs(pin) && r.Problem(pin.ID) == ""
 }
 
+// chooseAttrsOverdraft returns by how many bytes such a list may exceed a quota. Without that, a directory that just fits would
+// come back with other times and modes.
+func chooseAttrsOverdraft(quota int64) int64 { return quota / 128 }
+
+func (r *Replicator) holdAttrs(ctx context.Context, store attrsStore, dir, list content.ID, o share.HoldOptions) error {
+	o.Overdraft += chooseAttrsOverdraft(r.Copies.Store.Usage().Quota)
+	return store.HoldAttrs(ctx, dir, list, o)
+}
+
 func (r *Replicator) fetchAttrs(ctx context.Context, pin pinset.Pin, o share.HoldOptions) (err error) {
 	lists := pin.Source.AttrsIDs()
 	if store, can := r.Copies.Store.(attrsStore); can {
 		for _, list := range lists {
-			err = errors.Join(err, store.HoldAttrs(ctx, pin.ID, list, o))
+			err = errors.Join(err, r.holdAttrs(ctx, store, pin.ID, list, o))
 		}
 	}
 	if err != nil {

@@ -175,7 +175,7 @@ func (r *Replicator) downloadVersion(ctx context.Context, v report.Version, o sh
 	if !can || attrs.IsZero() {
 		return nil
 	}
-	err := store.HoldAttrs(ctx, v.ID, attrs, o)
+	err := r.holdAttrs(ctx, store, v.ID, attrs, o)
 	r.copying.attrsTries[v.ID]++
 	mayComeLater := err != nil && classifyFetchError(err) != report.ProblemRoom
 	if mayComeLater && r.copying.attrsTries[v.ID] < attrsTriesMax {

@@ -110,7 +110,7 @@ func (r *Replicator) lendRoom(id content.ID, missing int64) (isLent bool) {
 	}
 
 	usage := r.Copies.Store.Usage()
-	tolerance := usage.Quota / 128 // for the listing of a directory that has not fitted
+	tolerance := 2 * chooseAttrsOverdraft(usage.Quota) // also for the listing of a directory that has not fitted
 	isCapacityLowered := usage.Excess()-r.Copies.countLent() > tolerance
 	if isCapacityLowered || r.Copies.measureSpace(r.listDisplaceable(l)).countAll() < l.Bytes {
 		r.endLoan(id)
