@@ -2,6 +2,7 @@ package coord
 
 import (
 	"context"
+	"slices"
 
 	"github.com/p2pshare/p2pshare/coord/internal/answer"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
@@ -120,6 +121,10 @@ func (g server) discardReplicas(ctx context.Context, n *raftnode.Node, origin re
 	if c := g.replicator.Load(); err == nil && c != nil {
 		c.Discard(r.IDs, replica.Discard{Lookup: r.Lookup, Removal: r.After, ByAdmin: isAdmin})
 		c.Discard(r.Later, replica.Discard{Lookup: r.Lookup, ByAdmin: isAdmin, IsDelayed: true})
+
+		ctx, cancel := context.WithTimeout(ctx, wire.PollWait/2) // a slow disk must not make the member seem offline
+		defer cancel()
+		c.AwaitDiscards(ctx, slices.Concat(r.IDs, r.Later))
 	}
 	return a, err
 }

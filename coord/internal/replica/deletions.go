@@ -56,8 +56,16 @@ func (r *Replicator) IsFirstDeleted(lookup string, history []pinset.Binding) boo
 func (r *Replicator) forgetOutdatedDeletions() {
 	r.deletions.remove(func(d deletion) bool {
 		history := r.State.History(d.Lookup)
-		return d.isUndone(history) || (d.WasFirst && findRemoval(history).Index > d.Index)
+		return d.isUndone(history) || (d.WasFirst && r.hasHistoryEndedSince(history, d.Index))
 	})
+}
+
+// hasHistoryEndedSince is false while a name is only unpinned, because it may be pinned again within the day.
+func (r *Replicator) hasHistoryEndedSince(history []pinset.Binding, index uint64) bool {
+	if len(history) == 0 {
+		return r.State.Index() > index // otherwise the state is still being read from the log
+	}
+	return !history[0].ID.IsZero() && findRemoval(history).Index > index
 }
 
 // markDeleted sets the field isDeleted for the versions of a name, which are sorted newest first.

@@ -1,11 +1,13 @@
 package replica
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
@@ -40,6 +42,20 @@ func (r *Replicator) Discard(ids []content.ID, d Discard) {
 	r.Wake()
 }
 
+// AwaitDiscards returns when the requests for these replicas are carried out, so that they survive a restart, or when ctx ends.
+func (r *Replicator) AwaitDiscards(ctx context.Context, ids []content.ID) {
+	for {
+		r.mu.Lock()
+		isOpen := slices.ContainsFunc(ids, func(id content.ID) bool { return len(r.discards[id]) > 0 })
+		applied := r.discardsApplied
+		r.mu.Unlock()
+
+		if !isOpen || chans.Await(ctx, applied) != nil {
+			return
+		}
+	}
+}
+
 func (r *Replicator) listDiscards(id content.ID) []Discard {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -68,6 +84,9 @@ func (r *Replicator) forgetDiscards(read time.Time) {
 			delete(r.discards, id)
 		}
 	}
+
+	close(r.discardsApplied)
+	r.discardsApplied = make(chan struct{})
 }
 
 // covers reports whether the request means a version of a name, and may delete it. v is the last binding of its content.

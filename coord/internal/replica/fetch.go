@@ -212,6 +212,26 @@ func (r *Replicator) answerLackOfRoom(f fetchResult) report.Problem {
 	return report.ProblemRoom
 }
 
+// retryWithMoreRoom forgets the refusals that are older than the last gain of room. Otherwise a user who has just made room would
+// be told that there is none.
+func (r *Replicator) retryWithMoreRoom() {
+	if len(r.active) > 0 {
+		return // the store does not count the parts of a running download as used
+	}
+	usage := r.Copies.Store.Usage()
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for id, last := range r.refusals {
+		if usage.Quota-usage.Used > last.state.quota-last.state.used {
+			delete(r.refusals, id)
+			delete(r.problems, id)
+			delete(r.retries.tries, id)
+			r.Wake()
+		}
+	}
+}
+
 // AddDiskState sets the fields of x that say why there is no room for a pin. free is in bytes. A new version of a
 // directory needs only what it adds, and that is unknown until its download is tried.
 func (r *Replicator) AddDiskState(x *report.Holding, state *pinset.State, pin pinset.Pin, free int64) {

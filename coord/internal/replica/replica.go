@@ -134,6 +134,8 @@ type Replicator struct {
 	refusals   map[content.ID]refusal        // guarded by mu: for the downloads with ProblemRoom
 	proofs     map[content.ID]proofState     // for each content, the last proof that the members chosen to store it have their replicas
 
+	discardsApplied chan struct{} // guarded by mu: closed and replaced after each check for replicas to delete
+
 	toProve chan content.ID // capacity proofsPending; hold mu when sending to it
 }
 
@@ -171,6 +173,8 @@ func Open(ctx context.Context, c Config) *Replicator {
 		toProve:  make(chan content.ID, proofsPending),
 		reviews:  reviews{wake: make(chan struct{}, 1), offered: map[string]bool{}},
 		copying:  versionCopies{attrsTries: map[content.ID]int{}, declined: map[content.ID]declinedVersion{}},
+
+		discardsApplied: make(chan struct{}),
 	}
 	r.deletions.open(c, deletionsName, deletionsMax)
 	r.loans.open(c, loansName, loansMax)
@@ -285,6 +289,7 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 		}
 	}
 	r.deleteUnneededReplicas(ctx, d.drop, now) // before the downloads, which may need the space
+	r.retryWithMoreRoom()
 	r.startFetches(ctx)
 
 	d.spare = slices.DeleteFunc(d.spare, func(id content.ID) bool { return !r.checkOrRequestProofs(id, now) })
