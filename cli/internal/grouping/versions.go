@@ -165,7 +165,12 @@ func warnOfDisplaced(con *console.Console, d *groups.Pinned) {
 		if len(v.Members) > 1 {
 			verb = "delete"
 		}
-		con.PrintOnStderr("warning: to make room for this version, %s %s the version of %s (%s) of %s",
-			readMemberNames(con).nameMembers(v.Members), verb, formatVersionDate(v.Date), v.ID.Short(), share.Escape(nameForUser(d)))
+		which := formatVersionDate(v.Date)
+		if d.Sealed == nil && d.Earlier == nil { // the user knows a sealed version by the ID of its plain content
+			which += " (" + v.ID.Short() + ")"
+		}
+
+		con.PrintOnStderr("warning: to make room for this version, %s %s the version of %s of %s",
+			readMemberNames(con).nameMembers(v.Members), verb, which, share.Escape(nameForUser(d)))
 	}
 }

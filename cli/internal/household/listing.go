@@ -11,6 +11,8 @@ import (
 var (
 	// displacedPattern matches the short ID in a warning of pin about a version that goes for room.
 	displacedPattern = regexp.MustCompile(`(?m)^warning: to make room for this version, .* \(([0-9a-f]+)\)`)
+	// displacedSealedPattern matches the date in that warning if it has no ID, as for a sealed version.
+	displacedSealedPattern = regexp.MustCompile(`(?m)^warning: to make room for this version, .* the version of \w+ ([\d :-]+) of `)
 	// newCurrentPattern matches the line in which unpin says which version has become the current one.
 	newCurrentPattern = regexp.MustCompile(`(?m)^current\b.*`)
 )
@@ -72,6 +74,11 @@ func (l listing) findCurrent() versionRow {
 // hasShortID reports whether a screen means this version with some digits. A sealed version has two IDs.
 func (r versionRow) hasShortID(digits string) bool {
 	return strings.HasPrefix(strings.TrimPrefix(r.ID, "b3:"), digits) || strings.Contains(r.What, "#"+digits)
+}
+
+// hasDate reports whether a screen means this version with a date.
+func (r versionRow) hasDate(text string) bool {
+	return r.Date.Local().Format("2006-01-02 15:04") == text
 }
 
 func (r versionRow) String() string {

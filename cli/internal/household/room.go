@@ -39,11 +39,12 @@ func (r *register) checkDisplaced(displaced []*version, e event) {
 
 	c := e.command
 	warned := findAll(displacedPattern, c.screen.String())
+	warnedSealed := findAll(displacedSealedPattern, c.screen.String())
 	for _, v := range displaced {
 		if r.fits(append(r.listAll(), v)) {
 			r.story.fail(displacedNeedlessly, c, "%s has displaced %s, for which there is room", c, v)
 		}
-		if !slices.ContainsFunc(warned, v.hasShortID) {
+		if !slices.ContainsFunc(warned, v.hasShortID) && !slices.ContainsFunc(warnedSealed, v.hasDate) {
 			r.story.fail(displacedSilently, c, "%s does not say that %s goes", c, v)
 		}
 	}

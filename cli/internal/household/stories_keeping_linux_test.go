@@ -262,11 +262,16 @@ func TestNameThatIsPinnedAgainLaterHasANewFirstVersion(t *testing.T) {
 func TestSealedPinGoesOnInAFullGroup(t *testing.T) {
 	tellDiary(t, func(d *diary) {
 		d.seal()
-		v := d.pinSeveral(3, diarySize)
+		v := d.pinSeveral(2, diarySize)
+		time.Sleep(time.Minute) // a warning names the minute of a version
+		v = append(v, d.pinSeveral(1, diarySize)...)
 		for _, flag := range []string{"", "-q"} {
+			rows := d.listName(d.ann, "diary").rows
+			middle := rows[slices.IndexFunc(rows, func(r versionRow) bool { return r.What == v[1] })]
+
 			word, screen := d.pinNew(diarySize, "--replace "+flag)
-			warned := findAll(displacedPattern, screen)
-			if len(warned) != 1 || !strings.HasSuffix(v[1], "#"+warned[0]) {
+			warned := findAll(displacedSealedPattern, screen)
+			if len(warned) != 1 || !middle.hasDate(warned[0]) {
 				t.Errorf("the screen does not say that only %s goes:\n%s", v[1], screen)
 			}
 
@@ -275,6 +280,16 @@ func TestSealedPinGoesOnInAFullGroup(t *testing.T) {
 			d.expectVersions(v...)
 		}
 		d.awaitText(d.launch(d.ann, "status --json"), "group.versions_displaced")
+	})
+}
+
+func TestSealedPinWithoutRoomShowsNoSealedName(t *testing.T) {
+	tellDiary(t, func(d *diary) {
+		d.seal()
+		d.pinSeveral(1, 2*diarySize)
+		d.write(2 * diarySize)
+		screen := d.expect(d.ann, exitNoSpace, "pin diary --replace"+d.flags, "earlier versions of this name take the room")
+		d.refute(screen, "sealed-")
 	})
 }
 

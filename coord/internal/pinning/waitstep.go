@@ -9,6 +9,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/replica"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
 // mendWait is how long a member may take to replace a damaged replica.
@@ -148,6 +149,10 @@ func (w *Wait) countSufficient(p report.Pin) int {
 func (w *Wait) ExplainTooFew(r Round, remedy string) error {
 	h := r.Health
 	if h.FullOfVersions != "" {
+		if name := h.RoomTakenBy.Name; IsSealed(name) && slices.Contains(r.Pin.Names, name) { // the user has typed its plain name
+			return Errorf(share.ErrNoSpace, "pinned, but only %d of %d replicas exist: earlier versions of this name take the room on %s",
+				h.Verified, h.Wanted, sharereport.MentionMember(string(h.FullOfVersions))).WithHint("%s", suggestFreeingRoom(h))
+		}
 		return Errorf(share.ErrNoSpace, "pinned, but only %d of %d replicas exist: %s", h.Verified, h.Wanted, describeRoomTaker(h)).
 			WithHint("%s", suggestFreeingRoom(h))
 	}
