@@ -194,7 +194,7 @@ func (r *register) checkMissing(h *history, missing []*version, now listing, e e
 		}
 	}
 	if slices.Contains(grown, h.name) {
-		r.checkDisplaced(displaced, e)
+		r.checkDisplaced(h, displaced, e)
 	}
 }
 

@@ -31,9 +31,10 @@ func (r *register) fits(versions []*version) bool {
 }
 
 // checkDisplaced checks versions that went for a new one of their name: no more than needed, and each with a warning.
-func (r *register) checkDisplaced(displaced []*version, e event) {
+func (r *register) checkDisplaced(h *history, displaced []*version, e event) {
 	r.story.Counts["versions that were displaced"] += len(displaced)
-	if e.pinner == nil || e.command.exit != exitDone { // members have copied the pin after its command had given up
+	isByThisPin := e.pinner != nil && e.pinner.folder == h.name && e.command.exit == exitDone
+	if !isByThisPin { // members have copied a pin after its command had given up
 		return
 	}
 
@@ -44,7 +45,9 @@ func (r *register) checkDisplaced(displaced []*version, e event) {
 		if r.fits(append(r.listAll(), v)) {
 			r.story.fail(displacedNeedlessly, c, "%s has displaced %s, for which there is room", c, v)
 		}
-		if !slices.ContainsFunc(warned, v.hasShortID) && !slices.ContainsFunc(warnedSealed, v.hasDate) {
+
+		isNamedByDate := func(row versionRow) bool { return row.ID == v.ID && slices.ContainsFunc(warnedSealed, row.hasDate) }
+		if !slices.ContainsFunc(warned, v.hasShortID) && !slices.ContainsFunc(h.listing.rows, isNamedByDate) {
 			r.story.fail(displacedSilently, c, "%s does not say that %s goes", c, v)
 		}
 	}
