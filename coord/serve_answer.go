@@ -240,6 +240,7 @@ func (g server) executeWrite(ctx context.Context, n *raftnode.Node, origin reque
 	}
 
 	if r.Op == wire.OpJoin && result.Code == pinset.OK {
+		g.saveMembers(n) // a command that follows may read group.json; after an error, watchMembership tries again
 		f := g.groupFile()
 		a.Record = &f.Record
 		a.Epochs = f.Epochs

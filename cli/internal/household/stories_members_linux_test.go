@@ -2,7 +2,6 @@ package household
 
 import (
 	"testing"
-	"time"
 
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/testset"
@@ -33,7 +32,6 @@ func TestAnotherNetworkKeyNamesGroupsAndMembers(t *testing.T) {
 		ann, bob := w.addServer("ann"), w.addServer("bob")
 		w.createGroup(ann, bob)
 		w.expect(ann, exitDone, "group create alone")
-		w.pause(time.Second) // a member saves the list of members twice a second
 		needsLine := `^warning: group "office" .*the line with this key is also needed on ` + bob.id + "$"
 
 		key := node.NewNetworkKey().Reveal()
