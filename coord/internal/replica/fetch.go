@@ -215,8 +215,9 @@ func (r *Replicator) answerLackOfRoom(f fetchResult) report.Problem {
 // retryWithMoreRoom forgets the refusals that are older than the last gain of room. Otherwise a user who has just made room would
 // be told that there is none.
 func (r *Replicator) retryWithMoreRoom() {
-	if len(r.active) > 0 {
-		return // the store does not count the parts of a running download as used
+	isDownloading := len(r.active) > 0 // the store then does not count all parts as used
+	if isDownloading || !r.HasProblem(report.ProblemRoom) {
+		return
 	}
 	usage := r.Copies.Store.Usage()
 
