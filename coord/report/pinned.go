@@ -43,6 +43,15 @@ type PinProgress struct {
 	ID content.ID
 	PinHealth
 	Silent Peer // member that should store a replica, and does not answer; empty: none
+
+	RoomMade *RoomMade // if set, nothing else has changed since the last progress
+}
+
+// RoomMade has the versions that a pin has displaced while the wait for its further replicas goes on.
+type RoomMade struct {
+	Name      string      `json:"name"` // as the user knows it
+	IsSealed  bool        `json:"is_sealed,omitempty"`
+	Displaced []Displaced `json:"displaced"`
 }
 
 // Replacement is the part of the answer that describes a new version of a name.
@@ -139,4 +148,8 @@ type Unpinned struct {
 	Later bool
 	// Keeping are members of earlier releases, which keep the named version like any other earlier one.
 	Keeping []Peer
+	// StaysAsEarlier means that the named version was also an earlier one than Current, and stays as that.
+	StaysAsEarlier bool
+	// EndedExpiry means that the named version had an expiry, which Current has not.
+	EndedExpiry bool
 }

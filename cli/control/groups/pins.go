@@ -131,6 +131,8 @@ type Copied struct {
 	ID content.ID `json:"id"`
 	PinState
 	Silent coord.Peer `json:"silent,omitempty"` // member that should store a replica, and does not answer; left out: none
+	// the earlier versions that have made room so far; such an event has no other news
+	RoomMade *report.RoomMade `json:"room_made,omitempty"`
 }
 
 func (*Pinned) Event() string { return "pinned" }
@@ -178,6 +180,9 @@ func (s *Server) findAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 	}
 
 	if pin, ok := s.findSealedSecondName(ctx, g, req.parseName()); ok {
+		req.What = string(pin)
+	}
+	if pin, ok := s.findSealedForReplicas(ctx, g, req); ok {
 		req.What = string(pin)
 	}
 	if err := s.pinner.RefuseIfNameSealed(ctx, g, req.What); err != nil {
@@ -235,7 +240,7 @@ func (r PinRequest) makeOrder(target coord.PinTarget, out *api.Stream) coord.Pin
 		Copies:     r.Copies,
 	}
 	o.Progress = func(p report.PinProgress) {
-		out.Send(&Copied{ID: p.ID, PinState: pinState(p.PinHealth), Silent: p.Silent})
+		out.Send(&Copied{ID: p.ID, PinState: pinState(p.PinHealth), Silent: p.Silent, RoomMade: p.RoomMade})
 	}
 	return coord.PinOrder{PinPathOptions: o, Target: target, Ask: r.Ask, Brief: r.Brief}
 }

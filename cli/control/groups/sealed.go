@@ -181,6 +181,19 @@ func (s *Server) findSealedSecondName(ctx context.Context, g coord.Known, what s
 	return pin, sealed.HasSuffix(pin) && pin != what.Name
 }
 
+// findSealedForReplicas returns the sealed pin for which a request without a path has a number of replicas. The user may have
+// deleted its files, as pin has advised.
+func (s *Server) findSealedForReplicas(ctx context.Context, g coord.Known, req PinRequest) (pin share.Name, ok bool) {
+	what := req.parseName()
+	isPlainName := what.Name != "" && what.Prefix == "" && isInGroup(what, g)
+	if req.Replicas == 0 || !isPlainName || s.cfg.Sealed == nil || !s.cfg.Sealed.HasOwn(ctx, g.Name, what.Name) {
+		return "", false
+	}
+
+	pin, _ = s.findPinName(ctx, g, what.Name) // after an error, it is the name itself
+	return pin, pin != what.Name
+}
+
 func explainSealedConflict(err error, path string) error {
 	if fault.Of(err).Kind != kindPinConflict {
 		return err

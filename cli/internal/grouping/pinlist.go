@@ -156,7 +156,13 @@ func (l *pinList) pinLine(ctx context.Context, use *connect.Session, line listLi
 	if err != nil {
 		return nil, err
 	}
-	return use.Pin(ctx, req, l.printEvent)
+
+	done, untold, err := requestPin(ctx, l.con, use, req, l.printEvent)
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	warnOfDisplaced(l.con, untold)
+	return done, err
 }
 
 // printEvent leaves out the progress of single lines, and prints each obstacle once, because it holds up many lines.
@@ -164,7 +170,7 @@ func (l *pinList) printEvent(e api.Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
-	if c, ok := e.(*groups.Copied); ok {
+	if c, ok := e.(*groups.Copied); ok && c.RoomMade == nil {
 		obstacle := describeObstacle(c, memberNames{})
 		if obstacle == "" || l.obstacles[obstacle] {
 			return

@@ -26,7 +26,9 @@ var errNothingChanged = fault.Errorf(fault.Refused, "nothing was changed in the 
 func pinOrAsk(ctx context.Context, con *console.Console, use *connect.Session, req groups.PinRequest, on func(api.Event)) (*groups.Pinned, error) {
 	req.Ask = con.IsInteractive()
 	for {
-		done, err := use.Pin(ctx, req, on)
+		done, untold, err := requestPin(ctx, con, use, req, on)
+		warnOfDisplaced(con, untold)
+
 		e := fault.Of(err)
 		var question string
 		switch {
@@ -50,6 +52,22 @@ func pinOrAsk(ctx context.Context, con *console.Console, use *connect.Session, r
 	}
 }
 
+// requestPin sends a request once. If it fails, untold has the versions that it has displaced before.
+func requestPin(ctx context.Context, con *console.Console, use *connect.Session, req groups.PinRequest, on func(api.Event)) (_ *groups.Pinned, untold report.RoomMade, _ error) {
+	done, err := use.Pin(ctx, req, func(e api.Event) {
+		if c, ok := e.(*groups.Copied); ok && c.RoomMade != nil && !con.JSON {
+			untold = *c.RoomMade
+		} else {
+			on(e)
+		}
+	})
+
+	if err != nil {
+		return nil, untold, err
+	}
+	return done, report.RoomMade{}, nil
+}
+
 func askAfterRefusal(ctx context.Context, con *console.Console, refusal *fault.Error, question string) bool {
 	con.PrintNote("%s", readMemberNames(con).wordSentence(refusal.Sentence()))
 	agrees, _ := con.AskForConsent(ctx, question)
@@ -66,11 +84,14 @@ func noteReplacement(con *console.Console, d *groups.Pinned) {
 	}
 	noteKept(con, d)
 	noteFormerReaders(con, d)
-	warnOfDisplaced(con, d)
+	warnOfDisplaced(con, report.RoomMade{Name: nameForUser(d), IsSealed: d.Sealed != nil || d.Earlier != nil, Displaced: d.Displaced})
 	if d.Replaced.IsZero() {
 		return
 	}
 	noteRetention(con, d)
+	if !d.Expires.IsZero() {
+		con.PrintWarning("when %s expires, its earlier versions go as well, also the first; to keep them, pin it again without --expire", share.Escape(nameForUser(d)))
+	}
 	if d.KeepsVersions && d.Sealed != nil {
 		con.PrintNote("sealed versions share no files, so each one takes its full size, now %s, on each member with a copy", human.Size(d.Sealed.Size))
 	}

@@ -76,10 +76,15 @@ func unpinOrAsk(ctx context.Context, con *console.Console, use *connect.Session,
 func noteWayBack(con *console.Console, d *groups.Unpinned, now bool) {
 	con.PrintInfo("current  %s  of %s", share.Escape(cmp.Or(d.Current.What, d.Current.ID.Short())), formatVersionDate(d.Current.Date))
 	noteOtherPinners(con, d)
+	if d.EndedExpiry {
+		con.PrintNote("the name no longer expires")
+	}
 
 	what := fault.QuoteForShell(d.What)
 	group := fault.QuoteForShell(d.Group)
 	switch {
+	case d.StaysAsEarlier:
+		con.PrintNote("the unpinned version is also an earlier one, and stays as that; an admin can delete it: p2pshare unpin %s --group %s", what, group)
 	case d.Later && now:
 		con.PrintNote("the unpinned version goes after a day; an admin can delete it at once: p2pshare unpin %s --group %s", what, group)
 	case d.Later:

@@ -96,7 +96,7 @@ func versionRow(v groups.PinVersion, names memberNames) []string {
 		facts = append(facts, "current")
 	}
 	if v.First && !v.Current && !v.Leaving {
-		facts = append(facts, "first, so it stays")
+		facts = append(facts, "first, so it stays while the name is pinned")
 	}
 	if v.Incomplete {
 		facts = append(facts, names.style.Red("incomplete")+": no member that is online has all of it")
@@ -159,18 +159,18 @@ func noteRetention(con *console.Console, d *groups.Pinned) {
 }
 
 // warnOfDisplaced names the versions that have made room, also with --quiet.
-func warnOfDisplaced(con *console.Console, d *groups.Pinned) {
-	for _, v := range d.Displaced {
+func warnOfDisplaced(con *console.Console, room report.RoomMade) {
+	for _, v := range room.Displaced {
 		verb := "deletes"
 		if len(v.Members) > 1 {
 			verb = "delete"
 		}
 		which := formatVersionDate(v.Date)
-		if d.Sealed == nil && d.Earlier == nil { // the user knows a sealed version by the ID of its plain content
+		if !room.IsSealed { // the user knows a sealed version by the ID of its plain content
 			which += " (" + v.ID.Short() + ")"
 		}
 
 		con.PrintOnStderr("warning: to make room for this version, %s %s the version of %s of %s",
-			readMemberNames(con).nameMembers(v.Members), verb, which, share.Escape(nameForUser(d)))
+			readMemberNames(con).nameMembers(v.Members), verb, which, share.Escape(room.Name))
 	}
 }

@@ -85,7 +85,7 @@ func (r *register) listAll() (all []*version) {
 
 // compare checks new listings, which are given by name, against those of the last look.
 func (r *register) compare(lists map[string]listing, e event) {
-	if e.named != nil {
+	if e.named != nil && !strings.Contains(e.command.screen.String(), "is also an earlier one, and stays") {
 		e.named.isReleased = true
 	}
 
@@ -261,7 +261,7 @@ func (r *register) checkUnpinnedVersion(h *history, now listing, e event) {
 
 	want := h.listing.findCurrent()
 	if want.ID == e.named.ID {
-		want = h.findNewestKept()
+		want = h.findNewestKept(e.named)
 		if !newCurrentPattern.MatchString(c.screen.String()) {
 			r.story.fail(currentWrong, c, "%s does not say which version is the current one", c)
 		}
@@ -271,10 +271,10 @@ func (r *register) checkUnpinnedVersion(h *history, now listing, e event) {
 	}
 }
 
-// findNewestKept returns the first row of the last look whose version is still wanted.
-func (h *history) findNewestKept() versionRow {
+// findNewestKept returns the first row of the last look whose version is still wanted, and is not the named one.
+func (h *history) findNewestKept(named *version) versionRow {
 	for _, line := range h.listing.rows {
-		if slices.ContainsFunc(h.versions, func(v *version) bool { return v.ID == line.ID && !v.isReleased }) {
+		if slices.ContainsFunc(h.versions, func(v *version) bool { return v.ID == line.ID && v != named && !v.isReleased }) {
 			return line
 		}
 	}

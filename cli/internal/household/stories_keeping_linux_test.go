@@ -314,7 +314,7 @@ func TestFullDiskDeletesNoVersion(t *testing.T) {
 		v := d.pinSeveral(3, documentSize)
 		d.fullDisk.Store(d.nas)
 		d.write(documentSize)
-		d.failToPin(d.ann, "pin diary --replace"+d.flags, "disk")
+		d.failToPin(d.ann, "pin diary --replace"+d.flags, "disk", `earlier versions of "diary"`)
 		d.expectVersions(v...)
 
 		d.fullDisk.Store(nil)

@@ -38,6 +38,41 @@ func (job *Job) readRetention(ctx context.Context) {
 	job.Evicted = ListEvicted(job.before, versions)
 }
 
+// roomWatch tells the user what a pin has displaced if its wait goes on, because that may end with an error or a timeout.
+type roomWatch struct {
+	verified int       // number of replicas at the last look
+	due      time.Time // when to ask the members; zero: not before the next replica
+}
+
+// roomWatchDelay spares the members the question for a wait that is about to end.
+const roomWatchDelay = time.Second
+
+func (w *roomWatch) reportDisplaced(ctx context.Context, job *Job, progress report.PinProgress) {
+	if progress.Verified > w.verified && job.hasEarlierContent() {
+		w.due = time.Now().Add(roomWatchDelay)
+	}
+	w.verified = progress.Verified
+	if w.due.IsZero() || time.Now().Before(w.due) || job.order.Progress == nil {
+		return
+	}
+
+	versions, err := job.client.GlanceAtVersions(ctx, share.Name(job.Name))
+	if err != nil || versions.IsMakingRoom {
+		w.due = time.Now().Add(roomWatchDelay)
+		return
+	}
+	w.due = time.Time{}
+	if len(versions.Displaced) == 0 {
+		return
+	}
+
+	progress.RoomMade = &report.RoomMade{Name: job.Name, IsSealed: IsSealed(job.Name), Displaced: versions.Displaced}
+	if job.order.Sealed != nil {
+		progress.RoomMade.Name = string(job.order.Sealed.Head.Name)
+	}
+	job.order.Progress(progress)
+}
+
 // hasEarlierContent is true if that is unknown, as on a device that is no member.
 func (job *Job) hasEarlierContent() bool {
 	return job.Name != "" && !replica.HasOnlyHad(job.client.History(job.Name), job.ID)

@@ -52,6 +52,14 @@ func (pn *Pinner) UnpinName(ctx context.Context, cl Client, name share.Name, exp
 		id = h[0].ID
 	}
 	others := pn.mentionOtherPinners(cl, []string{string(name)}, id)
+	if owner := pn.findOwnerOfEarlier(ctx, cl, string(name)); owner != "" && len(others) == 0 {
+		if order.Ask {
+			return done, Errorf(share.ErrRefused, "earlier versions of %q belong to %s", share.Escape(order.What), pn.describeOwner(owner)).
+				OfKind(kindOtherDevice).WithKey("", pn.ownerValues(owner))
+		}
+		others = pn.peerDisplayName(owner)
+	}
+
 	done.Index, err = cl.Unpin(ctx, string(name), expect)
 	if err != nil || id.IsZero() {
 		return done, err
@@ -85,6 +93,26 @@ func (pn *Pinner) checkMayUnpin(ctx context.Context, cl Client, name string, ord
 		return pn.explainOtherDevice(order.What, owner)
 	}
 	return nil
+}
+
+// findOwnerOfEarlier returns another device that loses an earlier version when a name is unpinned, or "".
+func (pn *Pinner) findOwnerOfEarlier(ctx context.Context, cl Client, name string) report.Peer {
+	history := cl.History(name)
+	for _, b := range history {
+		if b.ID.IsZero() {
+			break
+		}
+		if pn.isSelf(b.By) || b.ID == history[0].ID {
+			continue
+		}
+
+		pins, err := cl.PinsOf(ctx, []content.ID{b.ID}, wire.ReadStale)
+		hasOtherName := err == nil && len(pins) > 0
+		if !hasOtherName {
+			return b.By
+		}
+	}
+	return ""
 }
 
 // findKeeper returns the member for which a version is kept, or "".

@@ -5,7 +5,9 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/replica"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/coord/report"
@@ -49,13 +51,23 @@ func (pn *Pinner) UnpinCurrentVersion(ctx context.Context, cl Client, name share
 		return nil, err
 	}
 	others := pn.mentionOtherPinners(cl, []string{string(name)}, current.ID)
-	index, err := pn.pinInPlaceOf(ctx, cl, name, before, current.Binding)
+	now, err := readBoundVersion(ctx, cl, name, current.Binding)
+	if err != nil {
+		return nil, err
+	}
+	index, err := pn.pinInPlaceOf(ctx, cl, before, now, current.Binding)
 	if err != nil {
 		return nil, err
 	}
 
-	done := &report.Unpinned{Index: index, Others: others, Current: before.Binding}
-	done.Later = !order.Now || !pn.isAdmin(ctx, cl)
+	done := &report.Unpinned{Index: index, Others: others, Current: before.Binding, EndedExpiry: !now.Expires.IsZero()}
+	goesAtOnce := order.Now && pn.isAdmin(ctx, cl)
+	if !goesAtOnce && isAlsoOlderThan(before, versions) {
+		done.StaysAsEarlier = true
+		return done, nil
+	}
+
+	done.Later = !goesAtOnce
 	done.Silent, err = cl.DiscardVersion(ctx, VersionDiscard{name, []content.ID{current.ID}, index, done.Later})
 	for _, member := range current.Copies {
 		if done.Later && !slices.Contains(versions.Keeping, member) {
@@ -63,6 +75,13 @@ func (pn *Pinner) UnpinCurrentVersion(ctx context.Context, cl Client, name share
 		}
 	}
 	return done, err
+}
+
+// isAlsoOlderThan reports whether somebody has gone back from another version to the current one. To take that back is no reason
+// to delete a version from the past.
+func isAlsoOlderThan(other report.Version, versions report.Versions) bool {
+	current := versions.List[0]
+	return slices.ContainsFunc(versions.List, func(v report.Version) bool { return v.ID == current.ID && v.Index < other.Index && !v.IsRemoved })
 }
 
 // WayBack is what happens to a name whose current version is removed.
@@ -95,14 +114,12 @@ func JudgeWayBack(versions report.Versions, history []report.Binding) (report.Ve
 	return report.Version{}, UnpinWholeName
 }
 
-// pinInPlaceOf gives a name back to an earlier version, with the number of replicas and the expiry of the current one.
-func (pn *Pinner) pinInPlaceOf(ctx context.Context, cl Client, name share.Name, earlier report.Version, current report.Binding) (index uint64, _ error) {
-	now, err := readBoundVersion(ctx, cl, name, current)
-	if err != nil {
-		return 0, err
-	}
-
+// pinInPlaceOf gives a name back to an earlier version. The terms of the current one may be the mistake that is taken back, so the
+// earlier one keeps all its copies, and does not expire.
+func (pn *Pinner) pinInPlaceOf(ctx context.Context, cl Client, earlier report.Version, now version, current report.Binding) (index uint64, _ error) {
 	o := describeEarlier(earlier, now).PinOptions
+	o.Replicas = max(o.Replicas, min(len(earlier.Copies), pinset.ReplicasMax))
+	o.Expires = time.Time{}
 	o.Name = share.Name(current.Name)
 	o.Source = pn.groups.PinOf(share.Share{}).Source
 	o.Expect = report.Expect(current.Index)

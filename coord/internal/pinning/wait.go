@@ -10,7 +10,10 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
-const filesCheckAgain = 2 * time.Second // shortest pause between two searches for changed files
+const (
+	filesCheckAgain = 2 * time.Second // shortest pause between two searches for changed files
+	roomTakerWait   = 2 * time.Second // how long a member with a full disk may take to find the versions that fill it
+)
 
 // awaitProvenReplicas waits for the replicas of a pin, until a Wait ends. It records their state in job.
 func (pn *Pinner) awaitProvenReplicas(ctx context.Context, job *Job) error {
@@ -25,6 +28,8 @@ func (pn *Pinner) awaitProvenReplicas(ctx context.Context, job *Job) error {
 
 	var last report.PinProgress
 	var nextCheck time.Time
+	var room roomWatch
+	start := time.Now()
 	for {
 		p, holdings, err := job.awaitPinStatus(ctx)
 		if wire.Unavailable(err) && ctx.Err() == nil {
@@ -41,10 +46,16 @@ func (pn *Pinner) awaitProvenReplicas(ctx context.Context, job *Job) error {
 			last = progress
 		}
 
+		isCauseOpen := round.Health.DiskFull != "" && round.Health.FullOfVersions == ""
+		if isCauseOpen && time.Since(start) < roomTakerWait {
+			continue
+		}
+
 		hasEnded, err := job.takeStep(ctx, &wait, round)
 		if hasEnded {
 			return err
 		}
+		room.reportDisplaced(ctx, job, progress)
 
 		isCheckDue := !round.At.Before(nextCheck)
 		if isCheckDue && pn.judgeDuty(p, holdings) == CheckFiles {
