@@ -191,6 +191,10 @@ func goBack(r *recovery) {
 	r.run("bob", "cat taxes.ods", "first")
 	r.follow("bob", "--at tuesday", []string{"--at tuesday", "--at today"}, "saved …")
 	r.follow("ann", "--replace", nil, "pinned Documents …")
+
+	r.run("ann", "echo third >Documents/taxes.ods; p2pshare pin Documents --replace --wait", "copies …")
+	r.run("ann", "third=$(p2pshare pins Documents | grep -o -m1 'Documents#[0-9a-f]*')")
+	r.follow("ann", "unpin", []string{"'Documents#5d1c08e2'", "$third"}, "current …")
 }
 
 func loseOwner(r *recovery) {
