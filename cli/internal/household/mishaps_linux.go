@@ -13,6 +13,9 @@ import (
 // mishapTime is how long a disk stays full, or a capacity wrong.
 const mishapTime = 16 * time.Second
 
+// retryTime is how long a member may take to try a failed pin again. A pin that came sooner would be blamed for what that displaces.
+const retryTime = 35 * time.Second
+
 var (
 	undoPattern      = regexp.MustCompile(`to pin it again: p2pshare (.*)`)
 	roomTakerPattern = regexp.MustCompile(`earlier versions of "(.+?)"(?s:.*)p2pshare unpin NAME#ID`)
@@ -140,6 +143,9 @@ func (k *keepers) runBobsJob() {
 	}
 	k.wake(k.bob.laptop)
 	time.Sleep(settleTime)
+	if h := k.register.histories[k.bob.folder]; h != nil && h.listing.findCurrent().Incomplete {
+		k.recoverFromShortage(lostToPin)
+	}
 
 	if len(takeSnapshot(k.bob.folderPath())) == 0 {
 		k.fillFolder(k.bob)
@@ -180,7 +186,7 @@ func (k *keepers) endureShortage(blame FaultKind) {
 
 // recoverFromShortage gives the members time to copy a pin that has failed.
 func (k *keepers) recoverFromShortage(blame FaultKind) {
-	time.Sleep(mishapTime)
+	time.Sleep(retryTime)
 	k.look(event{blame: blame})
 }
 

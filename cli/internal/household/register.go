@@ -185,7 +185,7 @@ func (r *register) checkMissing(h *history, missing []*version, now listing, e e
 			r.story.Counts["versions that a person let go"]++
 		case h.mayThin(v, now, time.Now()):
 			r.story.Counts["versions that were thinned"]++
-		case isRoomNeeded && !h.unpinnedAt.IsZero():
+		case (isRoomNeeded || r.isAnyPinWaiting()) && !h.unpinnedAt.IsZero():
 			r.story.Counts["unpinned versions that went for room"]++
 		case isRoomNeeded && slices.Contains(grown, h.name) && !v.isFirst:
 			displaced = append(displaced, v)
@@ -196,6 +196,16 @@ func (r *register) checkMissing(h *history, missing []*version, now listing, e e
 	if slices.Contains(grown, h.name) {
 		r.checkDisplaced(h, displaced, e)
 	}
+}
+
+// isAnyPinWaiting reports whether a pin had no copy at the last look. Members make room for it, even if its device is off.
+func (r *register) isAnyPinWaiting() bool {
+	for _, h := range r.histories {
+		if h.listing.findCurrent().Incomplete {
+			return true
+		}
+	}
+	return false
 }
 
 // mayThin reports whether the calendar lets a version go at some time.

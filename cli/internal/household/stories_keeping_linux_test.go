@@ -361,3 +361,16 @@ func TestUnpinnedVersionsGoOnlyForAPinThatThenFits(t *testing.T) {
 		d.expect(d.ann, exitDone, "pin film --replace"+d.flags)
 	})
 }
+
+func TestFirstVersionOfAnUnpinnedNameGoesLast(t *testing.T) {
+	testset.Long(t, "takes much processor time")
+	tellDiary(t, func(d *diary) {
+		v := d.pinSeveral(3, diarySize)
+		bob := d.addLaptop("bob", "")
+		d.writeDocument(filepath.Join(bob.dir, "film"), diarySize)
+		d.expect(d.ann, exitDone, "unpin diary")
+		d.expect(bob, exitDone, "pin film"+d.flags)
+		time.Sleep(mishapTime)
+		d.expectVersions(v[0], v[2])
+	})
+}

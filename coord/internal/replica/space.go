@@ -18,10 +18,24 @@ type spareReplica struct {
 	isUnpinned bool // a person has unpinned it, so any pin may take its space
 }
 
-// sortSpare puts those first that would go soon anyway, and of each kind the oldest.
+// sortSpare puts those first that would go soon anyway, and of each kind the oldest. But the oldest version of an unpinned name comes
+// after the other unpinned ones: if the unpin is undone, it is the first version again.
 func sortSpare(spare []spareReplica) {
+	oldest := map[string]uint64{}
+	for _, x := range spare {
+		if index, known := oldest[x.lookup]; !known || x.binding.Index < index {
+			oldest[x.lookup] = x.binding.Index
+		}
+	}
+	mayBeFirst := func(x spareReplica) bool { return x.removal > 0 && x.isEarlier && x.binding.Index == oldest[x.lookup] }
+
 	slices.SortFunc(spare, func(a, b spareReplica) int {
-		return cmp.Or(compareFacts(b.isUnpinned, a.isUnpinned), cmp.Compare(a.fate, b.fate), cmp.Compare(a.binding.Index, b.binding.Index))
+		return cmp.Or(
+			compareFacts(b.isUnpinned, a.isUnpinned),
+			compareFacts(mayBeFirst(a), mayBeFirst(b)),
+			cmp.Compare(a.fate, b.fate),
+			cmp.Compare(a.binding.Index, b.binding.Index),
+		)
 	})
 }
 
