@@ -43,11 +43,24 @@ func (r *Replicator) measureRoom() int64 {
 	return min(u.Quota-u.Used, u.Free-chooseDiskReserve(u.Quota))
 }
 
+// isRoomRequested ends a request that is met. Otherwise the download that fills the room would cause further deletions.
 func (cs *Inventory) isRoomRequested(now time.Time) bool {
 	cs.mu.Lock()
 	room := cs.room
 	cs.mu.Unlock()
-	return now.Before(room.until) && cs.Store.Usage().Used > room.usedMax
+	if !now.Before(room.until) {
+		return false
+	}
+	if cs.Store.Usage().Used > room.usedMax {
+		return true
+	}
+
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	if cs.room == room {
+		cs.room = roomRequest{}
+	}
+	return false
 }
 
 // makeRequestedRoom deletes unpinned replicas while a download waits for room.
