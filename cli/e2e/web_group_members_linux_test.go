@@ -147,7 +147,7 @@ func (g pageGroup) guardLastCopy(t *testing.T) {
 	g.ann.press("Cancel")
 }
 
-// waitForCopies lets Bob leave while Cat, who alone has room for his copies, is offline.
+// waitForCopies lets Bob leave while Cat is offline. Only Cat has room for his copies.
 func (g pageGroup) waitForCopies(t *testing.T) {
 	g.admit(g.cat, "Stores copies for the others.")
 	g.cat.daemon.End(t, os.Interrupt)
@@ -159,7 +159,7 @@ func (g pageGroup) waitForCopies(t *testing.T) {
 	g.bob.check("waiting")
 	g.bob.stay(t)
 
-	g.bob.peer.Must(t, "group", "set", "--no-store") // as after a leaving whose browser has crashed
+	g.bob.peer.Must(t, "group", "set", "--no-store") // as if the browser had crashed while Bob was leaving
 	g.bob.turn().Reload()
 	g.bob.sees("Store copies again")
 	g.bob.check("interrupted")

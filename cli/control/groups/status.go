@@ -176,7 +176,8 @@ func (s *Server) pollMembers(ctx context.Context, g coord.Known) *GroupStatus {
 	}
 	line.measureOwnLag(ctx, cl, st, answered)
 	line.addAliases(s.cfg.Aliases.All())
-	line.LedElsewhere = !stopped && !line.isBehind && !g.Follows && line.Leader == "" && anyVoterHasLeader(members, answered)
+	shouldKnowLeader := !stopped && !line.isBehind && !g.Follows
+	line.LedElsewhere = shouldKnowLeader && line.Leader == "" && anyVoterHasLeader(members, answered)
 	if g.Follows && !slices.ContainsFunc(line.Members, func(m GroupMember) bool { return m.Up }) {
 		line.Leader = ""
 		line.Unreachable = true

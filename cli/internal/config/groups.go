@@ -22,7 +22,7 @@ func saveAndListGroups(home string, values map[string]any) ([]coord.Roster, erro
 	return listGroupsWithOthers(home), nil
 }
 
-// ListAffectedGroups returns the groups whose other members also need this line. Call it before the values are saved.
+// ListAffectedGroups returns the groups whose other members also need this network key. Call it before the values are saved.
 func (j *Join) ListAffectedGroups(home string) []coord.Roster {
 	if j.Key.IsZero() || networkOf(j.Key) == readSavedNetwork(home) {
 		return nil

@@ -83,7 +83,7 @@ type pinList struct {
 	mu        sync.Mutex // guards con and the fields below while requests run
 	pinned    int
 	failed    int
-	replaced  int                       // lines whose pins later lines have ended
+	replaced  int                       // number of lines whose pin a later line has replaced
 	printed   time.Time                 // of the last totals
 	obstacles map[string]bool           // those that were printed
 	versions  map[pinnedName]content.ID // with --replace: what the lines have pinned

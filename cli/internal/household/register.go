@@ -67,7 +67,7 @@ func (r *register) isPinned(name string) bool {
 
 func (r *register) noteUnpinned(name string, c *command) { r.findHistory(name).unpinnedAt = c.typedAt }
 
-// listKept returns the versions of a name that nobody has let go, oldest first.
+// listKept returns the versions of a name that nobody has unpinned, oldest first.
 func (r *register) listKept(name string) []*version {
 	return slices.DeleteFunc(slices.Clone(r.findHistory(name).versions), func(v *version) bool { return v.isReleased })
 }
