@@ -13,8 +13,8 @@ func TestVersionThatComesBackKeepsItsCopiesAndDoesNotExpire(t *testing.T) {
 	tellDiary(t, func(d *diary) {
 		d.addServer("storage")
 		d.flags = " --wait"
-		first, _ := d.pinNew(documentSize, "--replicas 2", deletionAdvice)
-		mistake, _ := d.pinNew(documentSize, "--replace --replicas 1 --expire 2m", "^warning: when diary expires, its earlier versions go")
+		first, _ := d.pinNew(documentSize, "--replicas 2 --expire 2m")
+		mistake, _ := d.pinNew(documentSize, "--replace --replicas 1 --expire 150s", "^warning: when diary expires, its earlier versions go")
 		d.expect(d.ann, exitDone, "unpin "+mistake, "no longer expires")
 
 		time.Sleep(3 * time.Minute)
@@ -22,6 +22,40 @@ func TestVersionThatComesBackKeepsItsCopiesAndDoesNotExpire(t *testing.T) {
 		if current := d.listName(d.ann, "diary").findCurrent().What; current != first {
 			t.Errorf("the current version is %q, want %s", current, first)
 		}
+	})
+}
+
+func TestExpiryOfANewVersionTakesNoOtherVersion(t *testing.T) {
+	for _, isSealed := range []bool{false, true} {
+		tellDiary(t, func(d *diary) {
+			if isSealed {
+				d.seal()
+			}
+			const stays = "stays permanently, because its other versions"
+			first, _ := d.pinNew(documentSize, "", deletionAdvice)
+			second, _ := d.pinNew(documentSize, "--replace --expire 1m", stays)
+			d.expect(d.ann, exitDone, "pin diary --replace --expire 1m"+d.flags, stays)
+
+			time.Sleep(3 * time.Minute)
+			d.expectVersions(first, second)
+		})
+	}
+}
+
+func TestExpiryEndsOnlyAPinThatNobodyElseNeeds(t *testing.T) {
+	tellDiary(t, func(d *diary) {
+		bob := d.addLaptop("bob", "")
+		for _, name := range []string{"both", "own"} {
+			d.saveFile(d.ann, name, name)
+			d.expect(d.ann, exitDone, "pin "+name+d.flags, deletionAdvice)
+		}
+
+		d.saveFile(bob, "both", "both")
+		d.expect(bob, exitDone, "pin both --replace --expire 1m"+d.flags, "stays permanently, because another device")
+		d.refute(d.expect(d.ann, exitDone, "pin own --replace --expire 1m"+d.flags), "stays permanently")
+
+		time.Sleep(3 * time.Minute)
+		d.refute(d.expect(d.ann, exitDone, "pins", "both"), "own")
 	})
 }
 

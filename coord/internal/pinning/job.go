@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"strings"
 
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/coord/report"
@@ -101,7 +102,9 @@ func (job *Job) repeatSealedPin(ctx context.Context) error {
 	}
 	defer endTurn()
 
-	job.compareTerms(ctx, o)
+	if err := job.settleTerms(ctx, &o); err != nil {
+		return err
+	}
 
 	refuse := func(context.Context, report.Binding) error { return wire.ErrConflict }
 	index, _, err := PinName(ctx, job.client, o, job.order.seenIndex(), false, job.order.Replace, refuse)
@@ -146,7 +149,10 @@ func (pn *Pinner) recordAndPin(ctx context.Context, g report.Known, job *Job) er
 	}
 
 	if !order.Brief || !order.Expires.IsZero() {
-		job.compareTerms(ctx, o)
+		if err := job.settleTerms(ctx, &o); err != nil {
+			pn.finishRecord(ctx, here, false, err)
+			return err
+		}
 	}
 
 	r := &replacer{
@@ -189,15 +195,22 @@ func (pn *Pinner) recordAndPin(ctx context.Context, g report.Known, job *Job) er
 	return nil
 }
 
-// compareTerms records where an existing pin of the content will not follow o.
-func (job *Job) compareTerms(ctx context.Context, o PinOptions) {
-	pins, err := job.client.PinsOf(ctx, []content.ID{o.ID}, wire.ReadFresh)
-	if err != nil || len(pins) != 1 {
-		return
+// settleTerms gives o the end that its name may get, and records where the pin will not follow the order.
+func (job *Job) settleTerms(ctx context.Context, o *PinOptions) (err error) {
+	o.Expires, job.Unchanged, err = job.findEnd(ctx, *o)
+	if err != nil {
+		return err
 	}
 
-	job.Expiry = ExplainExpiry(o, pins[0])
-	job.Unchanged = ExplainUnchanged(o, pins[0], job.order.Replace)
+	pins, _ := job.client.PinsOf(ctx, []content.ID{o.ID}, wire.ReadFresh) // only notes depend on it
+	if len(pins) != 1 {
+		return nil
+	}
+
+	job.Expiry = ExplainExpiry(*o, pins[0])
+	notes := []string{job.Unchanged, ExplainUnchanged(*o, pins[0], job.order.Replace)}
+	job.Unchanged = strings.Trim(strings.Join(notes, "; "), "; ")
+	return nil
 }
 
 // bindName gives the name to the new version of r. If the result is unknown, Run looks after the pin.
