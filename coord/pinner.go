@@ -134,6 +134,7 @@ type SealedOrder struct {
 //	Pinned     the result, as far as it is known
 //	Assumed    a note for the user about how the order was understood; may be empty
 //	Unchanged  a note for the user if the pin keeps more replicas or a later end than the order has
+//	Warnings   about files that the user may not expect to be left out, or to be included
 //
 // It is for p2pshare itself, and may change.
 type PinJob = pinning.Job

@@ -73,6 +73,7 @@ type AddOutcome struct {
 //
 // A directory leaves out the files and directories in it that the user has restricted to fewer people or a shorter time, and
 // reports them as problems. A directory for everybody also leaves out the private downloads that were saved in it.
+// It leaves out what the user's shares above and below it exclude, with a warning. Those lose what the new share excludes.
 // A path that is added with a restriction is taken out of the user's wider shares that contain it.
 //
 // Peers on the local network can find the share at once, and other peers after Announce.
@@ -173,6 +174,14 @@ func (l *Library) FindRestriction(path string, inherited bool) (scope Scope, fou
 		return Scope{}, false
 	}
 	return known.WithoutBounds(), !known.Public()
+}
+
+// FindExcluded returns the patterns with which the user shares the absolute path, also if that share was removed or has expired.
+//
+// It is for p2pshare itself, and may change.
+func (l *Library) FindExcluded(path string) []string {
+	e, _ := l.adder.FindOwnExclusion(path) // Add fails as well if the catalog can't be read
+	return e.Patterns
 }
 
 // WithholdsEntry reports whether s is a downloaded or pinned directory with an entry that the user shares with fewer people, or

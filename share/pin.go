@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/shares/add"
+	"github.com/p2pshare/p2pshare/share/internal/shares/sealing"
 	"github.com/p2pshare/p2pshare/share/internal/store/access"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -116,12 +117,11 @@ func (l *Library) OmittedFromShare(ctx context.Context, path string) ([]string, 
 // It is for p2pshare itself, and may change.
 func (l *Library) OmittedFromSeal(ctx context.Context, path string, includeHidden bool) ([]string, error) {
 	return runUntilClose(ctx, l, func(ctx context.Context) ([]string, error) {
-		r, _, err := l.catalog.ByPath(path)
+		chosen, err := sealing.Selection{Hidden: includeHidden}.AddOptionsOfShare(l.catalog, path)
 		if err != nil {
 			return nil, err
 		}
-		how, _ := add.OptionsOf(r)
-		sealed := catalog.HowAdded{Hidden: how.Hidden || includeHidden, Exclude: how.Exclude}
+		sealed := catalog.HowAdded{Hidden: chosen.Hidden, Inherited: chosen.Rules.ListInherited()}
 		return l.adder.ListOmitted(ctx, catalog.Record{Share: Share{Path: path}, How: &sealed})
 	})
 }

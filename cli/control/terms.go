@@ -105,7 +105,7 @@ func (s *Server) applyTerms(t checkedTerms, path string, o share.AddOptions) (_ 
 		o.MovedFrom = from
 	}
 	if isRestricted && t.IfRestricted != "" {
-		o, kept = s.keepRestrictions(old, o, t.AddTerms)
+		o, kept = s.keepRestrictions(path, old, o, t.AddTerms)
 	}
 	o.Area = t.chooseArea(o.Scope)
 	neededNoArea := earlier.Scope.To != "" && earlier.Area.IsZero() // its new audience may need one
@@ -157,7 +157,10 @@ func (s *Server) findEarlierShare(t checkedTerms, path string) (share.Share, boo
 	}
 	scope, ok := library.FindRestriction(path, looksAround)
 	isPrivateDownload := library.Kept(scope)
-	return share.Share{Scope: scope}, ok && (looksAround || !isPrivateDownload)
+	if ok && (looksAround || !isPrivateDownload) {
+		return share.Share{Scope: scope}, true
+	}
+	return share.Share{}, looksAround && len(library.FindExcluded(path)) > 0
 }
 
 func isDir(path string) bool {
@@ -166,11 +169,10 @@ func isDir(path string) bool {
 }
 
 // keepRestrictions returns o with the restrictions of old that it lacks, and describes them.
-func (s *Server) keepRestrictions(old share.Share, o share.AddOptions, t AddTerms) (_ share.AddOptions, kept string) {
+func (s *Server) keepRestrictions(path string, old share.Share, o share.AddOptions, t AddTerms) (_ share.AddOptions, kept string) {
 	earlier := terms.Earlier{Scope: old.Scope, IsRecorded: old.Path != "", HeldBack: old.HeldBack, Until: old.Term.Until}
-	if earlier.IsRecorded {
-		how, _ := s.cfg.Library.AddOptionsOf(old.Path) // a download has none
-		earlier.Exclude = how.Exclude
+	if earlier.IsRecorded || !t.OnlyUnnamed { // a script keeps no exclusions of a share that has ended, and gets a warning
+		earlier.Exclude = s.cfg.Library.FindExcluded(cmp.Or(old.Path, path))
 	}
 	if t.AddsPeople {
 		o.Scope = terms.AddPeople(o.Scope, old.Scope)

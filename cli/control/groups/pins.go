@@ -220,6 +220,9 @@ func (s *Server) findAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 	done := encodePinned(g, job.Pinned, nil)
 	done.Unverified = target.unverified
 	done.Assumed = joinNotes(target.assumed, job.Assumed, job.Unchanged)
+	for _, m := range job.Warnings {
+		done.Assumed = joinNotes(done.Assumed, m.Text)
+	}
 	done.Earlier = earlier
 	return done, nil
 }

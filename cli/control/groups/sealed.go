@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/api"
@@ -13,6 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/seal"
 )
 
 // SealRequest has the options of a sealed pin, which the members store without being able to read it.
@@ -98,12 +100,25 @@ func (s *Server) sealAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 	order.Sealed.CannotRestore = begun.Sealed.Ungranted != ""
 	out.Send(begun)
 	s.warnOfOutsideReaders(cl, req.Sealed.Readers, out)
+	s.warnOfSurprisesForReaders(ctx, req.Path, staged.Head, out)
 	if err := job.Complete(ctx); err != nil {
 		return nil, err
 	}
 	done := encodePinned(g, job.Pinned, begun.Sealed)
 	done.Assumed = job.Unchanged
 	return done, s.cfg.Sealed.Unstage(ctx, staged.Dir)
+}
+
+// warnOfSurprisesForReaders names the private files of a sealed folder, if other people can open it.
+func (s *Server) warnOfSurprisesForReaders(ctx context.Context, path string, head seal.Head, out *api.Stream) {
+	if !slices.ContainsFunc(head.Readers, func(p peer.ID) bool { return p != s.cfg.Node.ID() }) {
+		return
+	}
+
+	warnings, _ := share.RecordsOf(s.cfg.Library).ExplainSealed(ctx, path, head.Original.Hidden) // the sealing has reported all errors
+	for _, m := range warnings {
+		out.WarnMessage(m)
+	}
 }
 
 // warnOfOutsideReaders names the readers that could open a sealed pin, but can't download it. Only a member knows them.

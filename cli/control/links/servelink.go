@@ -202,6 +202,7 @@ func (s *Server) serveLink(
 	s.offerFileOnWebPage(r.Context(), l, out)
 	s.warnOfRestrictions(l, out)
 	if req.Detached { // report no events, because the request ends now; GET /serve-link lists the received files
+		l.explainFiles(out)
 		g.Go(func() error { return s.RunLink(ctx, l) })
 		return l.servingEvent(), nil
 	}
@@ -210,6 +211,7 @@ func (s *Server) serveLink(
 		out.Warn(fault.Of(err).PlainKey(), "a file from "+from+" was refused: "+fault.Of(err).Message)
 	}
 	out.Send(l.servingEvent())
+	l.explainFiles(out) // afterwards, because scripts expect the link in the first line
 	err = s.RunLink(ctx, l)
 	out.AbortIfCutOff() // if this peer stops, the link has not expired, and the command continues with another peer
 	return &LinkExpired{URL: l.Url}, err

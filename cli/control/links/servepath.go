@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
@@ -40,6 +41,8 @@ type linkedPath struct {
 	owner   report.Owner // zero for a share
 	path    string
 
+	warnings []share.Message // about the files that the link lacks, or should not be expected to have
+
 	mu sync.Mutex // held while the record is renewed or ended
 	// watchedID is the last version of a watched share of the path, whose changes the link follows. It is zero if there was none
 	// when the link was made. Guarded by mu.
@@ -49,10 +52,34 @@ type linkedPath struct {
 // recordPath gives a link its own record of path.
 func (s *Server) recordPath(ctx context.Context, path string) (*linkedPath, share.Share, error) {
 	p := &linkedPath{records: share.RecordsOf(s.Cfg.Contents.Library), owner: report.Owner{Kind: report.OwnerLink, ID: rand.Text()}, path: path}
-	p.watchedID = p.findWatchedID()
-	made, err := p.records.Make(ctx, p.owner, path, false, nil)
+	var made share.Share
+	var err error
+	if p.findWatchedID().IsZero() {
+		made, p.warnings, err = p.records.MakeAndExplain(ctx, p.owner, path, false, nil)
+	} else {
+		made, err = p.copyWatchedShare(ctx, s.Cfg.Contents.Library)
+	}
+
 	p.path = made.Path
 	return p, made, err
+}
+
+// copyWatchedShare first brings the share up to date, because the user may have saved a file a moment ago.
+func (p *linkedPath) copyWatchedShare(ctx context.Context, library *share.Library) (share.Share, error) {
+	shared, _, err := library.Refresh(ctx, p.path)
+	if err != nil {
+		return shared, err
+	}
+
+	p.watchedID = shared.ID
+	if shared.Kind == share.KindDir {
+		text := "the link shows the files of your watched share, also later ones, but no hidden ones"
+		if omitted, _ := library.OmittedFromShare(ctx, shared.Path); len(omitted) > 0 { // only this text depends on it
+			text += "; that share leaves out " + share.Escape(strings.Join(omitted, ", "))
+		}
+		p.warnings = []share.Message{{Text: text}}
+	}
+	return p.records.CopyShare(ctx, p.owner, p.path)
 }
 
 func (p *linkedPath) find() (share.Share, error) { return p.records.Find(p.owner, p.path) }
@@ -60,7 +87,7 @@ func (p *linkedPath) find() (share.Share, error) { return p.records.Find(p.owner
 // findWatchedID returns the zero ID unless the path is a watched share for everybody. Files that arrive for certain people
 // are not meant for the guests.
 func (p *linkedPath) findWatchedID() content.ID {
-	if shared, err := p.records.Find(report.Owner{}, p.path); err == nil && shared.Watched && shared.Scope.To == "" {
+	if shared, err := p.records.Find(report.Owner{}, p.path); err == nil && shared.Watched && shared.Scope.To == "" && shared.HeldBack == "" {
 		return shared.ID
 	}
 	return content.ID{}
@@ -81,7 +108,7 @@ func (p *linkedPath) findCurrent() (_ share.Share, ok bool) {
 	if latest.IsZero() || latest == p.watchedID {
 		return now, true
 	}
-	renewed, err := p.records.Make(context.Background(), p.owner, p.path, false, nil)                       // the share has the hashes already
+	renewed, err := p.records.CopyShare(context.Background(), p.owner, p.path)
 	if _, errOfShare := p.records.Find(report.Owner{}, p.path); errors.Is(errOfShare, share.ErrNotShared) { // rm has come in between
 		p.records.End(p.owner, p.path)
 	}
@@ -117,6 +144,16 @@ func (s *Server) warnOfRestrictions(l *servedLink, out *api.Stream) {
 	}
 	for _, p := range problems {
 		out.WarnMessage(p.Warning())
+	}
+}
+
+// explainFiles names what the folder of a new link lacks, and its private files.
+func (l *servedLink) explainFiles(out *api.Stream) {
+	if l.local == nil {
+		return
+	}
+	for _, m := range l.local.warnings {
+		out.WarnMessage(m)
 	}
 }
 

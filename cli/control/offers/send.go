@@ -65,6 +65,8 @@ type Offered struct {
 	Flags []string `json:"flags,omitempty"`
 	// for POST /send: paths of the first few hidden entries that are sent in the directories; those of directories end with /
 	Hidden []string `json:"hidden,omitempty"`
+	// for POST /send: number of files that are hidden, or in a hidden directory
+	HiddenFiles int64 `json:"hidden_files,omitempty"`
 
 	Obstacles []api.Obstacle `json:"obstacles,omitempty"` // why fewer people can reach this peer than its settings allow
 	api.Told
@@ -172,6 +174,8 @@ func (s *Server) sendOffer(
 	var offered *Offered
 	var early atomic.Pointer[share.Offer]
 	var hidden []string
+	var hiddenFiles int64
+	options.CountsHidden = func(files int64) { hiddenFiles = files }
 	options.HasHidden = func(paths []string) { hidden = paths }
 	options.WarnMessage = out.WarnMessage
 	options.Progress = func(p share.Progress) {
@@ -182,6 +186,7 @@ func (s *Server) sendOffer(
 		options.Opened = func(o share.Offer) {
 			offered = s.openOfferLinks(ctx, g, o, req, out)
 			offered.Hidden = hidden
+			offered.HiddenFiles = hiddenFiles
 			out.Send(&Opened{*offered})
 			early.Store(&o)
 		}
@@ -202,6 +207,7 @@ func (s *Server) sendOffer(
 		offered = s.openOfferLinks(ctx, g, offer, req, out)
 	}
 	offered.Hidden = hidden
+	offered.HiddenFiles = hiddenFiles
 	if req.Detached {
 		s.cfg.Links.KeepOfferLink(offer.ID)
 		return offered, nil

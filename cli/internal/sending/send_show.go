@@ -3,7 +3,6 @@ package sending
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -55,7 +54,7 @@ func (s *sendPrinter) printEvent(e api.Event) {
 	}
 	again := isOffer && s.offered // it was printed when its code began to work
 	moved := offered != nil && s.printed.ID != "" && offered.Link == s.printed.Link && offered.WebLink == s.printed.WebLink
-	hasOtherHidden := again && len(offered.Hidden) > 0 && !slices.Equal(offered.Hidden, s.printed.Hidden)
+	hasOtherHidden := again && len(offered.Hidden) > 0 && hiddenLine(offered) != hiddenLine(&s.printed)
 	if offered != nil {
 		s.offered = true
 		s.printed = *offered
@@ -85,7 +84,7 @@ func (s *sendPrinter) printEvent(e api.Event) {
 		if hasOtherHidden { // a large folder was not completely listed when the code was printed
 			s.reach = ""
 			s.taking = ""
-			con.PrintRows(hiddenLine(offered.Hidden))
+			con.PrintRows(hiddenLine(offered))
 		}
 		if !again && !con.Quiet {
 			s.printInitialReach(offered)
@@ -235,22 +234,20 @@ func openOfferLines(e *offers.Offered, to, howToEnd string, height int, now time
 	} else if hasFolder {
 		lines = append(lines, "later     new files in a folder are not sent")
 	}
-	shorter := lines // for a terminal that has no room for the QR code otherwise
 	if len(e.Hidden) > 0 {
-		lines = append(lines, hiddenLine(e.Hidden))
-		shorter = []string{firstLine(", with hidden " + listHidden(e.Hidden, 24))}
+		lines = append(lines, hiddenLine(e))
 	}
-	until := "until     " + offers.Clock(e.Expires, now) + ", or " + howToEnd
+	until := offers.Clock(e.Expires, now) + ", or " + howToEnd
 	if e.Left == 1 && e.Link+e.WebLink != "" {
 		until += "; it works once"
 	}
 	if e.Sealed {
 		lines = append(lines, "at        "+to+", encrypted")
 	} else if e.Code == "" {
-		return append(lines, "to        "+to, until)
+		return append(lines, "to        "+to, "until     "+until)
 	}
 	short := human.ShortCode(e.Code)
-	last := []string{"get it    " + human.GetCommand(e.Flags, short), until}
+	last := []string{"get it    " + human.GetCommand(e.Flags, short), "until     " + until}
 	if short != e.Code {
 		last = slices.Insert(last, 1, "or        "+human.GetCommand(omitMainline(e.Flags), e.Code)+" with earlier versions")
 	}
@@ -259,10 +256,13 @@ func openOfferLines(e *offers.Offered, to, howToEnd string, height int, now time
 	}
 	if e.Link != "" {
 		phones := []string{"phones    " + e.Link + " (plain HTTP)"}
-		for _, first := range [][]string{lines, shorter} {
-			if whole := slices.Concat(first, phones, human.QRCode(e.Link), last); human.CountRows(whole) <= height-2 {
-				return whole
-			}
+		whole := slices.Concat(lines, phones, human.QRCode(e.Link), last)
+		if len(e.Hidden) > 0 && human.CountRows(whole) > height-2 { // the first line makes room for the hidden files
+			whole[0] = firstLine("; until " + until)
+			whole = whole[:len(whole)-1]
+		}
+		if human.CountRows(whole) <= height-2 {
+			return whole
 		}
 		lines = append(lines, phones...)
 	}
@@ -272,18 +272,25 @@ func openOfferLines(e *offers.Offered, to, howToEnd string, height int, now time
 	return slices.Concat(lines, []string{"", "    " + short, ""}, last) // scripts look for the code on a line of its own
 }
 
-func hiddenLine(paths []string) string {
-	const before, after = "hidden    files are sent too: ", " (see --exclude)"
-	return before + listHidden(paths, human.ScreenColumns-len(before+after)) + after
-}
-
-// listHidden names the first of the hidden entries of an offer.
-func listHidden(paths []string, columnsMax int) string {
-	list := share.Escape(strings.Join(paths[:min(len(paths), itemsNamed)], ", "))
-	if len(paths) > itemsNamed {
-		list += ", …"
+// hiddenLine counts the hidden files of an offer, and names as many entries as fit.
+func hiddenLine(e *offers.Offered) string {
+	line := "hidden    files are sent too: " // a daemon of an earlier release does not count them
+	if e.HiddenFiles > 0 {
+		line = "hidden    also sends " + human.Plural(int(e.HiddenFiles), "file") + ": "
 	}
-	return human.Clip(list, columnsMax)
+
+	const more = ", …"
+	for i, path := range e.Hidden {
+		next := share.Escape(path)
+		if i > 0 {
+			next = ", " + next
+		}
+		if i > 0 && human.Width(line+next+more) > human.ScreenColumns {
+			return line + more
+		}
+		line += next
+	}
+	return human.Clip(line, human.ScreenColumns)
 }
 
 func wrongCodeLine(e *offers.WrongCode) string {

@@ -100,14 +100,15 @@ func TestOfferFitsASmallTerminal(t *testing.T) {
 
 func TestOfferNamesItsHiddenFiles(t *testing.T) {
 	proj := share.OfferItem{Name: "proj", Kind: share.KindDir, Size: 24}
-	e := &offers.Offered{Link: "http://192.168.100.200:65535/#Knw7qETvL998rYW7mNapiA", Hidden: []string{".env", ".git/", "a/.b\x1b", "a/.c"},
-		Offer: share.Offer{Code: "4821-guitar-river-lamp", Items: []share.OfferItem{proj}, Count: 1, Size: 24}}
-	const ownLine = "hidden    files are sent too: .env, .git/, a/.b\\x1b, … (see --exclude)"
+	e := &offers.Offered{Link: "http://192.168.100.200:65535/#Knw7qETvL998rYW7mNapiA", Hidden: []string{".env", ".git/", "a/.b\x1b", "a/.c", "a/.name-that-does-not-fit-the-line"},
+		HiddenFiles: 31,
+		Offer:       share.Offer{Code: "4821-guitar-river-lamp", Items: []share.OfferItem{proj}, Count: 1, Size: 24}}
+	const ownLine = "hidden    also sends 31 files: .env, .git/, a/.b\\x1b, a/.c, …"
 	if lines := openOfferLines(e, "", "Ctrl-C", 10, time.Now()); len(lines) > 5 || lines[1] != ownLine { // the sixth is "reach"
 		t.Errorf("without a QR code, the lines are %q", lines)
 	}
 	lines := openOfferLines(e, "", "Ctrl-C", 23, time.Now())
-	if !strings.Contains(lines[0], "with hidden .env, .git/") || !slices.Contains(lines, human.QRCode(e.Link)[0]) {
+	if !strings.Contains(lines[0], "; until ") || lines[1] != ownLine || !slices.Contains(lines, human.QRCode(e.Link)[0]) {
 		t.Errorf("a small terminal lacks the hidden files or the QR code:\n%s", strings.Join(lines, "\n"))
 	}
 }

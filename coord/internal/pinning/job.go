@@ -17,9 +17,10 @@ import (
 
 // Job is a request whose pin exists, but may have no replicas yet.
 type Job struct {
-	report.Pinned        // as far as it is known
-	Assumed       string // a note for the user about how the order was understood; may be empty
-	Unchanged     string // a note for the user if the pin keeps more replicas or a later end than the order has
+	report.Pinned                 // as far as it is known
+	Assumed       string          // a note for the user about how the order was understood; may be empty
+	Unchanged     string          // a note for the user if the pin keeps more replicas or a later end than the order has
+	Warnings      []share.Message // about files that the user may not expect to be left out, or to be included
 
 	pinner *Pinner
 	client Client
@@ -247,6 +248,7 @@ func (job *Job) recordPin(o PinOptions, index uint64) {
 	job.Path = job.here.path
 	job.LeftOut = job.here.leftOut
 	job.Problems = job.here.problems
+	job.Warnings = job.here.warnings
 	if job.here.anew {
 		job.Shared = job.here.path
 	}

@@ -120,6 +120,7 @@ type pathRecord struct {
 	anew     bool            // no share of the path has this version
 	leftOut  int64           // number of files in a directory that could not be recorded
 	problems []share.Problem // the first of them
+	warnings []share.Message
 
 	restless   []share.Path // the files among leftOut that kept changing
 	downloaded content.ID   // content that was downloaded to the path; zero: none, or unknown
@@ -159,7 +160,7 @@ func (pn *Pinner) recordForPin(ctx context.Context, g report.Known, order Order,
 	pn.running.paths.Store(here.owner, here.path)
 
 	hidden := order.Hidden || (order.renewedName == "" && pn.pinHasHiddenFiles(ctx, g, path, shared))
-	now, err := pn.records.Make(ctx, here.owner, path, hidden, Exclude(order.leftOut))
+	now, warnings, err := pn.records.MakeAndExplain(ctx, here.owner, path, hidden, Exclude(order.leftOut))
 	if errors.Is(err, share.ErrRefused) {
 		err = pn.restrictedShareError(err.Error(), path)
 	}
@@ -171,6 +172,7 @@ func (pn *Pinner) recordForPin(ctx context.Context, g report.Known, order Order,
 	here.anew = now.ID != shared.ID
 	here.leftOut = now.ProblemCount
 	here.problems = now.Problems
+	here.warnings = warnings
 	here.leaveOutRestless(order.leftOut)
 	return Target{Content: pn.describeForPin(now), IsUnlisted: isUnlisted(shared.Scope)}, here, nil
 }

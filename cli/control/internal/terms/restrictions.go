@@ -16,7 +16,7 @@ import (
 // Earlier is how a path was shared so far.
 type Earlier struct {
 	Scope share.Scope
-	// IsRecorded is false if only Scope is known, because the share has ended or is that of a directory above the path.
+	// IsRecorded is false if only Scope and Exclude are known, because the share has ended or is that of a directory above the path.
 	IsRecorded bool
 	HeldBack   share.Network
 	Until      time.Time
@@ -42,6 +42,10 @@ func KeepRestrictions(old Earlier, o share.AddOptions, mayReplacePeople bool) (_
 		kept.Scope = &old.Scope
 		o.Scope = narrowScope(o.Scope, old.Scope)
 	}
+	if len(subtract(old.Exclude, o.Exclude)) > 0 {
+		kept.Exclude = old.Exclude
+		o.Exclude = slices.Concat(old.Exclude, subtract(o.Exclude, old.Exclude))
+	}
 	if !old.IsRecorded {
 		return o, kept
 	}
@@ -52,10 +56,6 @@ func KeepRestrictions(old Earlier, o share.AddOptions, mayReplacePeople bool) (_
 	if o.Term.Until.IsZero() {
 		kept.Until = old.Until
 		o.Term.Until = old.Until
-	}
-	if len(subtract(old.Exclude, o.Exclude)) > 0 {
-		kept.Exclude = old.Exclude
-		o.Exclude = slices.Concat(old.Exclude, subtract(o.Exclude, old.Exclude))
 	}
 	return o, kept
 }

@@ -89,7 +89,7 @@ func (a *addJob) addPathForUser(ctx context.Context) (_ report.Share, unchangedK
 		a.stopWatching(holder)
 	}
 	a.warnAndLiftRestriction(ctx, s)
-	a.excludeFromOffersAndLinks(ctx)
+	a.applyExclusionsToOthers(ctx)
 	if a.options.Watch || a.previous.Watch != nil {
 		a.adder.Watcher.Reload()
 	}
@@ -201,11 +201,10 @@ type addJob struct {
 	options  Options
 	progress *report.Meter
 	ownership
+	exclusions
 	isDir bool
 	// lifted is the restriction of the directory itself, which the user replaces by naming it; nil: there is none.
 	lifted *report.Scope
-	// innerExcludes has the patterns of the shares inside the directory.
-	innerExcludes []innerExcludes
 	// mayMeetRenamed is true if some restricted entry may have another name by now; see carryOverRestriction.
 	mayMeetRenamed bool
 
@@ -262,7 +261,7 @@ type addJob struct {
 // readAndShare reads the file or directory at a.path, and shares it in place of the previous share of this path.
 func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 	if a.options.Watch {
-		a.watch = &catalog.WatchRecord{Scanned: time.Now().UnixNano(), HowAdded: a.describeOptions()}
+		a.watch = &catalog.WatchRecord{Scanned: time.Now().UnixNano()}
 	}
 
 	s, info, err := a.checkAndDescribeShare()
@@ -290,6 +289,7 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 	}
 
 	if a.watch != nil {
+		a.watch.HowAdded = a.describeOptions()
 		a.watch.Disk = catalog.MarkDisk(a.path, info)
 	}
 	if info.IsDir() {
@@ -457,7 +457,7 @@ func (a *addJob) keepPreviousShare(s report.Share) (report.Share, error) {
 	old := a.previous
 	a.problemsChanged = !slices.Equal(old.Problems, s.Problems) || old.ProblemCount != s.ProblemCount
 	watched := a.watch != nil && old.Watch != nil // false if this is the refresh of a share that is not watched
-	isRecordCurrent := !a.problemsChanged && !a.isFirstRefreshAfterUpgrade()
+	isRecordCurrent := !a.problemsChanged && !a.isFirstRefreshAfterUpgrade() && a.hasRecordedExclusions(old.HowAdded())
 	if isRecordCurrent && (!watched || hasSameSurroundings(old.Watch, a.watch)) {
 		return old.Share, nil
 	}
@@ -466,8 +466,9 @@ func (a *addJob) keepPreviousShare(s report.Share) (report.Share, error) {
 	err := a.adder.Catalog.Amend(old.Key, func(r *catalog.Record) {
 		r.Problems = s.Problems
 		r.ProblemCount = s.ProblemCount
-		if how := howAdded(*r); how != nil {
+		if how := r.HowAdded(); how != nil {
 			how.ByPlace = true
+			a.recordExclusions(how)
 		}
 		if watched && r.Watch != nil {
 			r.Watch.Disk = a.watch.Disk

@@ -3,7 +3,6 @@ package add
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -114,7 +113,12 @@ func (a *addJob) hashTreeIntoListing(ctx context.Context, s *report.Share, root 
 	if err := errors.Join(g.Wait(), attrs.EndAttrs()); err != nil {
 		return err
 	}
-	return a.checkIgnoresUnchanged(ctx, root)
+	if err := a.checkIgnoresUnchanged(ctx, root); err != nil {
+		return err
+	}
+
+	a.warnOfFindings()
+	return nil
 }
 
 // hashQueuedEntries hashes files until jobs is closed. The error of a file is a part of its result.
@@ -141,10 +145,6 @@ func (a *addJob) storeListing(ctx context.Context, f *listing.File) (content.ID,
 func (a *addJob) hashEntry(ctx context.Context, files *treeOpener, e disk.WalkEntry) (catalog.HashedFile, error) {
 	path := filepath.Join(a.path, filepath.FromSlash(e.Local))
 	now := disk.IdentityOf(e.Info)
-	if err := a.checkNotExcluded(path, false); err != nil {
-		a.progress.Add(now.Size)
-		return catalog.HashedFile{}, err
-	}
 
 	h, known, err := a.findAndVerifyRecord(ctx, path, now)
 	if !known && err == nil {
@@ -257,11 +257,7 @@ func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, jobs, o
 	err = w.Walk(ctx)
 	a.linked = w.HasLinkedDirs()
 	if err == nil && w.HiddenCount > 0 {
-		a.warn(report.Message{
-			Text:   fmt.Sprintf("hidden files and folders that are left out: %d; --hidden includes them", w.HiddenCount),
-			Key:    "add.hidden",
-			Values: report.Values{"n": w.HiddenCount},
-		})
+		a.warnOfHidden(w.HiddenCount)
 	}
 	if a.watch != nil {
 		slices.Sort(w.Mounts)

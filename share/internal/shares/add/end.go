@@ -1,6 +1,8 @@
 package add
 
 import (
+	"errors"
+
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -14,7 +16,7 @@ func (ad *Adder) End(r catalog.Record, why report.State) (done bool, err error) 
 		r.Term = report.Term{} // so that the publisher finds the keys that it has announced
 	}
 	done, err = ad.Publisher.Retire(r, func() error {
-		if err := ad.Access.KeepRestriction(recorded); err != nil {
+		if err := errors.Join(ad.Access.KeepRestriction(recorded), ad.rememberExclusion(recorded)); err != nil {
 			return err // keep the share: its restriction was not stored, so a watched directory could publish its files to everybody
 		}
 		return ad.Remove(r.Key)

@@ -1,92 +1,203 @@
 package add
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
+	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 
+	"github.com/p2pshare/p2pshare/share/internal/store/access"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/store/listing"
+	"github.com/p2pshare/p2pshare/share/internal/store/exclusion"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// innerExcludes are the patterns with which the user has added a directory inside that of a job. They also apply to the job.
-type innerExcludes struct {
-	dir      string // absolute
-	patterns []disk.Pattern
+// This file connects a job with package exclusion, which decides what stays out of its directory.
+
+// exclusions is the part of a job that loadExclusions sets.
+type exclusions struct {
+	rules    exclusion.Rules
+	places   []catalog.Place // of the job's own patterns
+	findings exclusion.Findings
 }
 
-// excludedError is the reason why an entry is left out that matches innerExcludes.
-type excludedError struct{ dir string }
+// loadExclusions needs a.previous.
+func (a *addJob) loadExclusions() (err error) {
+	q := exclusion.Query{Dir: a.path}
+	isNewShare := a.owner.IsZero() && a.updatedKey == 0
+	if !isNewShare {
+		q.Kept = listInherited(a.previous)
+	}
 
-func (e *excludedError) Error() string {
-	return fmt.Sprintf("your share %s excludes it; to pass it on, add or send it separately", names.Escape(filepath.Base(e.dir)))
-}
-
-func (e *excludedError) ProblemKey() string { return KeyRestricted }
-
-// loadInnerExcludes sets a.innerExcludes.
-func (a *addJob) loadInnerExcludes() error {
-	if !a.isDir {
+	isComparison := !a.owner.IsZero() && a.updatedKey != 0 // it asks whether the user has changed a file, not a rule
+	if isComparison {
+		a.rules = exclusion.Restore(a.path, q.Kept)
 		return nil
 	}
-	inside, err := a.adder.Catalog.SharesInside(a.path)
-	for _, r := range inside {
-		o, _ := OptionsOf(r)
-		patterns, _ := disk.ReadPatterns(o.Exclude) // they were valid when the share was added
-		if len(patterns) > 0 {
-			a.innerExcludes = append(a.innerExcludes, innerExcludes{r.Path, patterns})
+
+	if a.owner.IsZero() {
+		earlier, err := a.adder.FindOwnExclusion(cmp.Or(a.options.MovedFrom, a.path))
+		if err != nil {
+			return err
 		}
+		q.Own = &catalog.Exclusion{Dir: a.path, Patterns: a.options.Exclude, Places: earlier.Places}
+		a.places = exclusion.UpdatePlaces(*q.Own)
+		q.Own.Places = a.places
 	}
+	a.rules, err = exclusion.Find(a.adder.Catalog, q)
 	return err
 }
 
-// checkNotExcluded returns an excludedError if a share inside the job's directory excludes the entry at path.
-func (a *addJob) checkNotExcluded(path string, isDir bool) error {
-	for _, inner := range a.innerExcludes {
-		local, isInside := strings.CutPrefix(path, inner.dir+string(filepath.Separator))
-		matches := func(p disk.Pattern) bool { return p.Matches(filepath.ToSlash(local), isDir) }
-		if isInside && slices.ContainsFunc(inner.patterns, matches) {
-			return &excludedError{inner.dir}
+// listInherited returns the exclusions of other shares under which r was made.
+func listInherited(r catalog.Record) []catalog.Exclusion {
+	how := r.HowAdded()
+	switch {
+	case how == nil:
+		return nil
+	case len(how.ExcludedByShare) > 0:
+		return []catalog.Exclusion{{Dir: r.Path, Patterns: how.ExcludedByShare}}
+	}
+	return how.Inherited
+}
+
+// FindOwnExclusion returns what the share of dir excludes, or what its last one has excluded.
+func (ad *Adder) FindOwnExclusion(dir string) (catalog.Exclusion, error) {
+	r, _, err := ad.Catalog.ByPath(dir)
+	if e, ok := exclusion.OfShare(r); ok || err != nil {
+		return e, err
+	}
+
+	ended, err := ad.Catalog.EndedExclusionsAround(dir)
+	for _, e := range ended {
+		if e.Dir == dir {
+			return e, nil
 		}
+	}
+	return catalog.Exclusion{}, err
+}
+
+// rememberExclusion is called before r ends.
+func (ad *Adder) rememberExclusion(r catalog.Record) error {
+	if e, _ := exclusion.OfShare(r); len(e.Patterns) > 0 {
+		return ad.Catalog.RememberExclusion(e)
 	}
 	return nil
 }
 
-// excludeFromOffersAndLinks takes what the user has just excluded out of the open offers and links of the same directory.
-func (a *addJob) excludeFromOffersAndLinks(ctx context.Context) {
-	was, _ := OptionsOf(a.previous)
-	if len(a.options.Exclude) == 0 || slices.Equal(was.Exclude, a.options.Exclude) {
-		return
-	}
-	owned, err := a.adder.Catalog.OwnedAt(a.path)
-	for _, r := range owned {
-		if r.Kind == names.KindDir && !r.IsForPin() {
-			err = errors.Join(err, a.adder.retryWithRecord(ctx, r.Owner, r.Path, func(r catalog.Record) error { return a.excludeFrom(ctx, r) }))
-		}
-	}
-	if err != nil {
-		a.warnf("", "its open offers and links may still have the excluded files: %v", err)
+// hasRecordedExclusions reports whether how has the exclusions that the job has found.
+func (a *addJob) hasRecordedExclusions(how *catalog.HowAdded) bool {
+	return how == nil || (slices.Equal(how.Places, a.places) && reflect.DeepEqual(how.Inherited, a.rules.ListInherited()))
+}
+
+func (a *addJob) recordExclusions(how *catalog.HowAdded) {
+	how.Places = a.places
+	how.Inherited = a.rules.ListInherited()
+	how.ExcludedByShare = nil
+}
+
+// warnOfFindings is called after a complete walk.
+func (a *addJob) warnOfFindings() {
+	for _, m := range a.findings.Describe() {
+		a.warn(m)
 	}
 }
 
-func (a *addJob) excludeFrom(ctx context.Context, r catalog.Record) error {
-	var allowed listing.PathCollector
-	_, err := a.adder.Measure(ctx, Request{Owner: r.Owner, Path: r.Path, Hidden: true}, func(e disk.WalkEntry) { allowed.Add(e.Path, e.Dir) })
+// notePrivateDownload is called for an entry that the job includes in spite of its restriction. If the user has named a private
+// directory, its entries are no surprise.
+func (a *addJob) notePrivateDownload(path string, r catalog.Restriction) {
+	rules := a.adder.Access
+	isPrivate := r.Cause == catalog.CauseDownload && rules.IsPrivate(r.Scope)
+	isNamed := path == a.path || (a.lifted != nil && rules.IsPrivate(*a.lifted))
+	if !isPrivate || isNamed {
+		return
+	}
+
+	info, err := os.Stat(path)
+	local := strings.TrimPrefix(strings.TrimPrefix(path, a.path), string(filepath.Separator))
+	a.findings.NotePrivateDownload(filepath.ToSlash(local), err == nil && info.IsDir())
+}
+
+// applyExclusionsToOthers takes what the share of the job excludes out of the shares, offers and links at, above and below it.
+// A pin keeps its version.
+func (a *addJob) applyExclusionsToOthers(ctx context.Context) {
+	hasRules := len(a.options.Exclude) > 0 || (a.ignores != nil && len(a.ignores.Sizes) > 0)
+	if !a.isDir || !hasRules {
+		return
+	}
+
+	around, err := a.adder.Catalog.RecordsAround(a.path)
+	for _, r := range around {
+		isOwn := r.Owner.IsZero() && r.Path == a.path
+		if isOwn || r.Kind != names.KindDir || r.HowAdded() == nil || access.HasFixedListing(r) {
+			continue
+		}
+		err = errors.Join(err, a.adder.retryWithRecord(ctx, r.Owner, r.Path, func(r catalog.Record) error { return a.applyExclusionsTo(ctx, r) }))
+	}
+	if err != nil {
+		a.warnf("", "other shares, offers and links may still have the excluded files: %v", err)
+	}
+}
+
+// applyExclusionsTo adds no file to r, and reads none.
+func (a *addJob) applyExclusionsTo(ctx context.Context, r catalog.Record) error {
+	if isMissing(r.Path) {
+		return nil
+	}
+	ad := a.adder
+	other := ad.newJobOf(r)
+	if err := other.loadExclusions(); err != nil {
+		return err
+	}
+
+	taken, err := other.listExcludedEntries(ctx)
 	if err != nil {
 		return err
 	}
-	if r.How != nil {
-		r.How.ExcludedByShare = a.options.Exclude
+	left := r.Files
+	err = ad.publishWithoutEntries(ctx, r, taken, true, func(part *catalog.Record) { left = part.Files })
+	if err != nil {
+		return err
 	}
-	part, err := a.adder.CopyRecord(ctx, r, r.Owner, new(allowed.Set()))
-	if err == nil && part.Files < r.Files {
-		a.warnf("", "the %s of %s now has only %d of its %s", r.Owner.Kind, names.Escape(r.Path), part.Files, report.Count(int(r.Files), "file"))
+
+	if left < r.Files {
+		kind := cmp.Or(string(r.Owner.Kind), "share")
+		a.warnf("", "the %s of %s now has only %d of its %s", kind, names.Escape(r.Path), left, report.Count(int(r.Files), "file"))
 	}
-	return err
+	if other.hasRecordedExclusions(r.HowAdded()) {
+		return nil
+	}
+	return ad.Catalog.Amend(r.Key, func(now *catalog.Record) { other.recordExclusions(now.HowAdded()) })
+}
+
+func isMissing(path string) bool {
+	_, err := os.Stat(path)
+	return errors.Is(err, os.ErrNotExist)
+}
+
+// newJobOf returns a job that walks the directory of r as the next version of r would.
+func (ad *Adder) newJobOf(r catalog.Record) *addJob {
+	o, _ := OptionsOf(r)
+	a := &addJob{adder: ad, path: r.Path, options: o, previous: r, ownership: ownership{owner: r.Owner}}
+	if r.Owner.IsZero() {
+		a.updatedKey = r.Key
+	}
+	return a
+}
+
+// listExcludedEntries returns the absolute paths of the entries that a.previous has, and that a walk leaves out now.
+func (a *addJob) listExcludedEntries(ctx context.Context) (paths []string, _ error) {
+	err := a.walkQuietly(ctx, func(w *disk.Walker) {
+		w.Omitted = func(local string) {
+			if path := filepath.Join(a.path, filepath.FromSlash(local)); a.adder.hasPath(a.previous.Key, path) {
+				paths = append(paths, path)
+			}
+		}
+	})
+	return paths, err
 }

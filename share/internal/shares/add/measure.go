@@ -26,25 +26,68 @@ func (ad *Adder) Measure(ctx context.Context, q Request, visit func(disk.WalkEnt
 		}
 		return s, err
 	}
-	root, err := os.OpenRoot(q.Path)
-	if err != nil {
+	if err := a.loadExclusions(); err != nil {
 		return s, err
+	}
+
+	err = a.walkQuietly(ctx, func(w *disk.Walker) {
+		w.Visit = func(e disk.WalkEntry) error {
+			visit(e)
+			if !e.Dir {
+				s.Size += e.Info.Size()
+				s.Files++
+			}
+			return nil
+		}
+	})
+	return s, err
+}
+
+// ListSurprises returns the warnings that Record would give about the exclusions and the private downloads of a directory. It is for
+// a directory that is sealed instead, and reads no files.
+func (ad *Adder) ListSurprises(ctx context.Context, q Request) ([]report.Message, error) {
+	a, err := ad.newOwnedJob(q)
+	if err != nil {
+		return nil, err
+	}
+	info, err := os.Stat(q.Path)
+	if err != nil || !info.IsDir() {
+		return nil, err
+	}
+
+	a.isDir = true
+	a.progress = report.NewMeter(nil, report.PhaseHashing)
+	if err := a.loadRestrictions(); err != nil {
+		return nil, err
+	}
+
+	err = a.walkQuietly(ctx, func(w *disk.Walker) {
+		w.Meant = a.checkSubdirectory
+		w.Visit = func(e disk.WalkEntry) error {
+			_, err := a.findPathRestriction(filepath.Join(a.path, filepath.FromSlash(e.Local)))
+			return err
+		}
+	})
+	return a.findings.Describe(), err
+}
+
+// walkQuietly walks the directory of the job, and ignores its problems. prepare sets the functions of the walker that the caller needs.
+func (a *addJob) walkQuietly(ctx context.Context, prepare func(*disk.Walker)) error {
+	root, err := os.OpenRoot(a.path)
+	if err != nil {
+		return err
 	}
 	defer root.Close()
+
 	w, err := a.newWalker(root)
 	if err != nil {
-		return s, err
+		return err
 	}
 	w.Problem = func(report.Problem) {}
-	w.Visit = func(e disk.WalkEntry) error {
-		visit(e)
-		if !e.Dir {
-			s.Size += e.Info.Size()
-			s.Files++
-		}
-		return nil
-	}
-	return s, w.Walk(ctx)
+	w.Visit = func(disk.WalkEntry) error { return nil }
+
+	prepare(w)
+	return w.Walk(ctx)
 }
 
 // newWalker returns a Walker for the entries of the directory at a.path that are shared. The caller sets the
@@ -57,7 +100,7 @@ func (a *addJob) newWalker(root *os.Root) (*disk.Walker, error) {
 			return a.isInDataDir(id) || (dir && node.IsHome(filepath.Join(a.path, filepath.FromSlash(local))))
 		},
 	}
-	w.AlsoExclude, _ = disk.ReadPatterns(a.excludedByShare) // they were valid when the share was added
+	w.Inherited = a.rules.ForWalk(&a.findings)
 	if a.only != nil {
 		w.Includes = a.only.Has
 	}

@@ -3,12 +3,12 @@ package add
 import (
 	"context"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/store/exclusion"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -17,67 +17,67 @@ import (
 // ListOmitted returns the first entries of the directory of r that its options and ignore files leave out. For a download,
 // which has no options, it also returns the files that r lacks.
 func (ad *Adder) ListOmitted(ctx context.Context, r catalog.Record) ([]string, error) {
-	path := r.Path
-	o, hasOptions := OptionsOf(r)
-	o.Hidden = o.Hidden || !hasOptions
-	root, err := os.OpenRoot(path)
-	if err != nil {
-		return nil, err
+	a := ad.newJobOf(r)
+	_, hasOptions := OptionsOf(r)
+	a.options.Hidden = a.options.Hidden || !hasOptions
+	applied := listInherited(r)
+	if own, ok := exclusion.OfShare(r); ok {
+		applied = append(applied, own)
 	}
-	defer root.Close()
-	w, err := (&addJob{adder: ad, path: path, options: o, ownership: ownershipOf(r)}).newWalker(root)
-	if err != nil {
-		return nil, err
-	}
+	a.rules = exclusion.Restore(r.Path, applied)
+
 	omitted := map[string]bool{}
-	w.Omitted = func(local string) {
+	omit := func(local string) {
 		if len(omitted) < report.ProblemsMax {
 			omitted[local] = true
 		}
 	}
-	w.Problem = func(p report.Problem) {
-		if !hasOptions { // other shares have their own list of problems
-			w.Omitted(p.Path)
+	err := a.walkQuietly(ctx, func(w *disk.Walker) {
+		w.Omitted = omit
+		if hasOptions { // it has its own list of problems
+			return
 		}
-	}
-	w.Visit = func(e disk.WalkEntry) error {
-		if hasOptions || e.Dir {
-			return nil
+		w.Problem = func(p report.Problem) { omit(p.Path) }
+		w.Visit = func(e disk.WalkEntry) error {
+			isNew, err := ad.isNewFile(r, e)
+			if isNew {
+				omit(e.Local)
+			}
+			return err
 		}
-		_, has, err := ad.Catalog.File(r.Key, filepath.Join(path, filepath.FromSlash(e.Local)))
-		if !has {
-			w.Omitted(e.Local)
-		}
-		return err
-	}
-	err = w.Walk(ctx)
+	})
 	return slices.Sorted(maps.Keys(omitted)), err
 }
 
 // FindNewFile returns a file that Refresh would add to the directory of r, or "" if there is none.
 func (ad *Adder) FindNewFile(ctx context.Context, r catalog.Record, o Options) (found string, _ error) {
-	root, err := os.OpenRoot(r.Path)
-	if err != nil {
+	a := ad.newJobOf(r)
+	a.options = o
+	if err := a.loadExclusions(); err != nil {
 		return "", err
 	}
-	defer root.Close()
-	w, err := (&addJob{adder: ad, path: r.Path, options: o}).newWalker(root)
-	if err != nil {
-		return "", err
-	}
-	w.Problem = func(report.Problem) {}
-	w.Visit = func(e disk.WalkEntry) error {
-		if e.Dir || found != "" || WasLeftOut(r.Share, e.Local) {
-			return nil
+
+	err := a.walkQuietly(ctx, func(w *disk.Walker) {
+		w.Visit = func(e disk.WalkEntry) error {
+			if found != "" || WasLeftOut(r.Share, e.Local) {
+				return nil
+			}
+			isNew, err := ad.isNewFile(r, e)
+			if isNew {
+				found = e.Local
+			}
+			return err
 		}
-		_, has, err := ad.Catalog.File(r.Key, filepath.Join(r.Path, filepath.FromSlash(e.Local)))
-		if !has {
-			found = e.Local
-		}
-		return err
-	}
-	err = w.Walk(ctx)
+	})
 	return found, err
+}
+
+func (ad *Adder) isNewFile(r catalog.Record, e disk.WalkEntry) (bool, error) {
+	if e.Dir {
+		return false, nil
+	}
+	_, has, err := ad.Catalog.File(r.Key, filepath.Join(r.Path, filepath.FromSlash(e.Local)))
+	return !has, err
 }
 
 // WasLeftOut reports whether the first problems of the directory s name the entry at the path local, or a directory above it.

@@ -17,7 +17,7 @@ import (
 )
 
 // This file makes the records of offers, links and pins. Such a record changes no share. From the share of its path it
-// takes only the name, and what the user has excluded.
+// takes only the name.
 
 // Request says which files an owner wants in its record.
 type Request struct {
@@ -34,18 +34,9 @@ type Request struct {
 
 // ownership is the part of a job that is set only for an owned record.
 type ownership struct {
-	owner           report.Owner
-	excludedByShare []string
-	only            *listing.PathSet // see Request
-	leftOut         catalog.LeftOut  // the entries that were left out when only was fixed
-}
-
-func ownershipOf(r catalog.Record) ownership {
-	o := ownership{owner: r.Owner}
-	if r.How != nil {
-		o.excludedByShare = r.How.ExcludedByShare
-	}
-	return o
+	owner   report.Owner
+	only    *listing.PathSet // see Request
+	leftOut catalog.LeftOut  // the entries that were left out when only was fixed
 }
 
 // Record makes or updates the owner's record, so that it has the files as they are now. For a pin, it returns ErrRefused if
@@ -76,12 +67,7 @@ func (ad *Adder) newOwnedJob(q Request) (*addJob, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &addJob{adder: ad, path: q.Path, ownership: ownershipOf(previous)}
-	a.owner = q.Owner
-	a.only = q.Only
-	if how := howAdded(shared); how != nil && len(how.Exclude) > 0 {
-		a.excludedByShare = how.Exclude
-	}
+	a := &addJob{adder: ad, path: q.Path, previous: previous, ownership: ownership{owner: q.Owner, only: q.Only}}
 	if q.Only != nil && previous.How != nil {
 		a.leftOut = previous.How.LeftOut
 	}
@@ -122,14 +108,35 @@ func (a *addJob) readPathRecords() (known catalog.PathRecords, err error) {
 }
 
 // CopyRecord gives owner a record with the same version as from. It reads none of the user's files. only is as in Request.
-func (ad *Adder) CopyRecord(ctx context.Context, from catalog.Record, owner report.Owner, only *listing.PathSet) (made report.Share, err error) {
-	drops := func(p names.Path, isDir bool) bool { return only != nil && !only.Has(p, isDir) }
+func (ad *Adder) CopyRecord(ctx context.Context, from catalog.Record, owner report.Owner, only *listing.PathSet) (report.Share, error) {
+	if only == nil {
+		return ad.copyPart(ctx, from, owner, nil)
+	}
+	return ad.copyPart(ctx, from, owner, func(p names.Path, isDir bool) bool { return !only.Has(p, isDir) })
+}
+
+// CopyVisibleFiles gives owner a record with the files that the share of path has now, except the hidden ones.
+func (ad *Adder) CopyVisibleFiles(ctx context.Context, path string, owner report.Owner) (made report.Share, err error) {
+	isHidden := func(p names.Path, _ bool) bool { return strings.Contains("/"+string(p), "/.") }
+	err = ad.retryWithRecord(ctx, report.Owner{}, path, func(shared catalog.Record) (err error) {
+		made, err = ad.copyPart(ctx, shared, owner, isHidden)
+		return err
+	})
+
+	if err == nil && made.Owner.IsZero() {
+		err = fmt.Errorf("%s: %w", names.Escape(path), report.ErrNotShared)
+	}
+	return made, err
+}
+
+// copyPart is CopyRecord without the entries that drops returns true for. drops may be nil.
+func (ad *Adder) copyPart(ctx context.Context, from catalog.Record, owner report.Owner, drops func(names.Path, bool) bool) (made report.Share, err error) {
 	record := func(part report.Share, lists []catalog.HashedFile) error {
 		made = report.Share{Owner: owner, Scope: ad.scopeOf(owner), State: report.StateShared, Name: part.Name, Path: part.Path, Added: part.Added,
 			Kind: part.Kind, ID: part.ID, Attrs: part.Attrs, Size: part.Size, Files: part.Files, Problems: part.Problems, ProblemCount: part.ProblemCount}
 		return ad.publishCopy(from, made, lists, drops)
 	}
-	if from.Kind == names.KindDir && only != nil {
+	if from.Kind == names.KindDir && drops != nil {
 		err = ad.makePart(ctx, from.Share, selection{drops: drops, keepsEmptied: true}, record)
 	}
 	if isWhole := made.Owner.IsZero(); err == nil && isWhole {
@@ -141,12 +148,16 @@ func (ad *Adder) CopyRecord(ctx context.Context, from catalog.Record, owner repo
 // publishCopy records s with its new lists, and with those files of from that it needs.
 func (ad *Adder) publishCopy(from catalog.Record, s report.Share, lists []catalog.HashedFile, drops func(names.Path, bool) bool) (err error) {
 	r := catalog.Record{Share: s}
-	var replaced catalog.Record
-	if from.Owner == s.Owner {
-		replaced = from
-		r.Instead = from.Key // a record that has ended meanwhile must not come back
+	replaced := from
+	if from.Owner != s.Owner {
+		replaced, _, err = ad.Catalog.ByOwner(s.Owner, s.Path)
+		if err != nil {
+			return err
+		}
 	}
-	if how := howAdded(from); how != nil {
+	r.Instead = replaced.Key // a record that has ended meanwhile must not come back
+
+	if how := from.HowAdded(); how != nil {
 		r.How = new(*how)
 		r.How.LeftOut = catalog.LeftOut{First: s.Problems, Count: s.ProblemCount}
 	}
@@ -159,7 +170,7 @@ func (ad *Adder) publishCopy(from catalog.Record, s report.Share, lists []catalo
 		isNeeded := f.ID == s.ID || f.ID == s.Attrs
 		if local, isEntry := strings.CutPrefix(f.Path, s.Path+string(filepath.Separator)); isEntry {
 			p, _ := names.ParsePath(filepath.ToSlash(local)) // an invalid path is in no listing
-			isNeeded = isNeeded || !drops(p, false)
+			isNeeded = isNeeded || drops == nil || !drops(p, false)
 		}
 		if err == nil && isNeeded {
 			err = a.addToBatch(catalog.HashedFile{Path: f.Path, Record: f.FileRecord})

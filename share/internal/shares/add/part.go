@@ -95,22 +95,49 @@ func (ad *Adder) publishWithout(ctx context.Context, old catalog.Record, inner r
 	if err != nil {
 		return err
 	}
-	local = filepath.ToSlash(local)
-	taken, err := names.ParsePath(local)
-	if err != nil {
-		return err
+
+	problems := report.Problems{First: slices.Clone(old.Problems), Count: old.ProblemCount}
+	problems.Add(report.ProblemOf(filepath.ToSlash(local), &restrictedError{ad.describeAudience(*inner.ScopeOfCopies())}))
+	keepsEmptied := inner.Kind == names.KindDir // as in a walk, so that the next one finds no change
+	return ad.publishWithoutEntries(ctx, old, []string{inner.Path}, keepsEmptied, func(part *catalog.Record) {
+		part.Problems = problems.First
+		part.ProblemCount = problems.Count
+		ad.rememberLeftOut(inner.Path)
+	})
+}
+
+// publishWithoutEntries publishes a new version of the directory old, which lacks the entries at these absolute paths. complete
+// may change the new record first. It is not called if old has none of them.
+func (ad *Adder) publishWithoutEntries(ctx context.Context, old catalog.Record, paths []string, keepsEmptied bool, complete func(*catalog.Record)) error {
+	if len(paths) == 0 {
+		return nil
 	}
-	chosen := selection{keepsEmptied: inner.Kind == names.KindDir} // as in a walk, so that the next one finds no change
-	chosen.drops = func(p names.Path, _ bool) bool { return p == taken || strings.HasPrefix(string(p), string(taken)+"/") }
-	return ad.makePart(ctx, old.Share, chosen, func(part report.Share, lists []catalog.HashedFile) error {
-		problems := report.Problems{First: slices.Clone(old.Problems), Count: old.ProblemCount}
-		problems.Add(report.ProblemOf(local, &restrictedError{ad.describeAudience(*inner.ScopeOfCopies())}))
+
+	isTaken := map[names.Path]bool{}
+	gone := []string{ad.Listings.Path(old.ID), ad.Listings.Path(old.Attrs)}
+	for _, path := range paths {
+		local, err := filepath.Rel(old.Path, path)
+		if err != nil {
+			return err
+		}
+		p, err := names.ParsePath(filepath.ToSlash(local))
+		if err != nil {
+			return err
+		}
+		isTaken[p] = true
+		gone = slices.AppendSeq(gone, ad.filesAt(old.Key, path))
+	}
+
+	drops := func(p names.Path, _ bool) bool {
+		for p != "" && !isTaken[p] {
+			p = parentOf(p)
+		}
+		return p != ""
+	}
+	return ad.makePart(ctx, old.Share, selection{drops, keepsEmptied}, func(part report.Share, lists []catalog.HashedFile) error {
 		r := old
 		r.Share = part
-		r.Problems = problems.First
-		r.ProblemCount = problems.Count
-		gone := slices.AppendSeq([]string{ad.Listings.Path(old.ID), ad.Listings.Path(old.Attrs)}, ad.filesAt(old.Key, inner.Path))
-		ad.rememberLeftOut(inner.Path)
+		complete(&r)
 		return ad.Publisher.Revise(old, r, lists, gone)
 	})
 }

@@ -36,7 +36,6 @@ func (a *addJob) optionsToRecord(s report.Share) *catalog.HowAdded {
 		return nil
 	}
 	how := a.describeOptions()
-	how.ExcludedByShare = a.excludedByShare
 	how.LeftOut = a.leftOut
 	if a.owner.Kind == report.OwnerOffer && a.only == nil {
 		how.LeftOut = catalog.LeftOut{First: s.Problems, Count: s.ProblemCount}
@@ -45,15 +44,9 @@ func (a *addJob) optionsToRecord(s report.Share) *catalog.HowAdded {
 }
 
 func (a *addJob) describeOptions() catalog.HowAdded {
-	return catalog.HowAdded{Hidden: a.options.Hidden, Exclude: a.options.Exclude, ByPlace: true}
-}
-
-// howAdded returns the recorded options of r, or nil.
-func howAdded(r catalog.Record) *catalog.HowAdded {
-	if r.Watch != nil {
-		return &r.Watch.HowAdded
-	}
-	return r.How
+	how := catalog.HowAdded{Hidden: a.options.Hidden, Exclude: a.options.Exclude, ByPlace: true}
+	a.recordExclusions(&how)
+	return how
 }
 
 // Refresh updates the share at path; see Library.Refresh of package share. With unlist, a new version is unlisted unless
@@ -105,7 +98,7 @@ func (ad *Adder) IsUnchanged(ctx context.Context, r catalog.Record) (_ bool, err
 		}
 		return ad.Files.IsUnchanged(ctx, r)
 	}
-	a := &addJob{adder: ad, path: r.Path, ownership: ownershipOf(r), previous: r, updatedKey: r.Key, seq: r.Seq, options: o, compare: true, progress: report.NewMeter(nil, report.PhaseHashing)}
+	a := &addJob{adder: ad, path: r.Path, ownership: ownership{owner: r.Owner}, previous: r, updatedKey: r.Key, seq: r.Seq, options: o, compare: true, progress: report.NewMeter(nil, report.PhaseHashing)}
 	_, err = a.readAndShare(ctx)
 	if errors.Is(err, catalog.ErrChanged) || errors.Is(err, catalog.ErrReplaced) || errors.Is(err, fs.ErrNotExist) {
 		return false, nil
@@ -116,7 +109,7 @@ func (ad *Adder) IsUnchanged(ctx context.Context, r catalog.Record) (_ bool, err
 // OptionsOf returns the options of r. known is false if they were not recorded.
 func OptionsOf(r catalog.Record) (o Options, known bool) {
 	o = Options{Name: string(r.Name), Scope: r.Scope, Term: r.Term, Area: r.Area, HeldBack: r.HeldBack, Mirrors: r.Mirrors, Note: r.Note, Watch: r.Watch != nil}
-	how := howAdded(r)
+	how := r.HowAdded()
 	if how != nil {
 		o.Hidden = how.Hidden
 		o.Exclude = how.Exclude
@@ -177,6 +170,11 @@ func (a *addJob) warnAndLiftRestriction(ctx context.Context, s report.Share) {
 		a.liftEarlierRestriction(s)
 	}
 	a.warnOptionsDropped()
+	if a.isDir {
+		if err := ad.Catalog.ForgetExclusion(s.Path); err != nil { // only log it, because the path is already shared
+			ad.Log.Warn("removing the exclusions of an earlier share failed", "path", s.Path, "err", err)
+		}
+	}
 	if ad.Access.Widens(report.Share{Scope: report.ScopeOfPins()}, *s.ScopeOfCopies()) && ad.isPinned(s) {
 		a.warnf("add.also_shared", "the same content is also shared with %s through %s", who(report.ScopeOfPins()), "p2pshare pin")
 	}

@@ -134,7 +134,7 @@ func (a *addJob) loadRestrictions() (err error) {
 	if err != nil {
 		return err
 	}
-	return a.loadInnerExcludes()
+	return a.loadExclusions()
 }
 
 // RestrictionOf returns the scope and the end with which path is shared, or the restriction that has outlived its share. It
@@ -276,6 +276,9 @@ func (a *addJob) findPathRestriction(path string) (*restrictedError, error) {
 		return nil, err
 	}
 	if !isLeftOut {
+		if known != nil {
+			a.notePrivateDownload(path, *known)
+		}
 		return a.findDownloadRestriction(path)
 	}
 	if a.isDir {
@@ -318,15 +321,12 @@ func (a *addJob) findDownloadRestriction(path string) (*restrictedError, error) 
 
 // checkSubdirectory is checkEntry for a directory that the walk has found.
 func (a *addJob) checkSubdirectory(local string) error {
-	return a.checkEntry(filepath.Join(a.path, filepath.FromSlash(local)), true)
+	return a.checkEntry(filepath.Join(a.path, filepath.FromSlash(local)))
 }
 
 // checkEntry checks whether the path of an entry is restricted to fewer people than the share. If the entry must be left out,
-// the error is a restrictedError or an excludedError.
-func (a *addJob) checkEntry(path string, isDir bool) error {
-	if err := a.checkNotExcluded(path, isDir); err != nil {
-		return err
-	}
+// the error is a restrictedError.
+func (a *addJob) checkEntry(path string) error {
 	why, err := a.findPathRestriction(path)
 	if why == nil || err != nil {
 		return err
@@ -376,7 +376,7 @@ func (a *addJob) newEntryCheck(ctx context.Context) (func(local string, isDir bo
 	needsHashes, err := a.adder.hasRestrictedShare()
 	return func(local string, isDir bool) error {
 		path := filepath.Join(a.path, filepath.FromSlash(local))
-		if err := a.checkEntry(path, isDir); err != nil || isDir || !needsHashes {
+		if err := a.checkEntry(path); err != nil || isDir || !needsHashes {
 			return err
 		}
 		h, err := a.hashWithRetries(ctx, path, true, func(flag int) (*os.File, error) { return osfile.OpenFile(path, flag, 0) })

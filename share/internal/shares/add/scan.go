@@ -3,6 +3,7 @@ package add
 import (
 	"context"
 	"errors"
+	"maps"
 
 	"github.com/p2pshare/p2pshare/share/internal/shares/watch"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
@@ -40,6 +41,10 @@ func (ad *Adder) Scan(ctx context.Context, path string, files []string, enter fu
 	}
 	if err != nil {
 		return result, err
+	}
+
+	if a.watch != nil && !maps.Equal(a.watch.Ignores, r.Watch.Ignores) {
+		a.applyExclusionsToOthers(ctx)
 	}
 
 	result.Share = s

@@ -13,7 +13,7 @@ import (
 // publish them, so the first refresh of such a share records them. They stay out until the user adds the directory again.
 
 func (a *addJob) isFirstRefreshAfterUpgrade() bool {
-	how := howAdded(a.previous)
+	how := a.previous.HowAdded()
 	return a.updatedKey != 0 && how != nil && !how.ByPlace
 }
 

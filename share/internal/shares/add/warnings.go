@@ -17,6 +17,18 @@ func (a *addJob) reportProblem(p report.Problem) {
 	a.warn(p.Warning())
 }
 
+// warnOfHidden counts the hidden entries that are left out. pin lists them itself, and a link has no flag that includes them.
+func (a *addJob) warnOfHidden(count int) {
+	text := fmt.Sprintf("hidden files and folders that are left out: %d", count)
+	switch a.owner.Kind {
+	case report.OwnerPin:
+		return
+	case "":
+		text += "; --hidden includes them"
+	}
+	a.warn(report.Message{Text: text, Key: "add.hidden", Values: report.Values{"n": count}})
+}
+
 func (a *addJob) warnf(key, format string, args ...any) {
 	a.warn(report.Message{Text: fmt.Sprintf(format, args...), Key: key})
 }

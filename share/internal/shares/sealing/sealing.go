@@ -19,6 +19,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/shares/add"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/store/exclusion"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -29,24 +30,28 @@ import (
 type Selection struct {
 	Hidden  bool
 	Exclude []string
-	// ExcludedByShare has the patterns with which the user shares the directory.
-	ExcludedByShare []string
+	// Rules has the exclusions of the user's shares.
+	Rules exclusion.Rules
 	// Check, if set, returns an error for an entry that must be left out as a problem.
 	Check func(local string, isDir bool) error
 	// Tally, if set, is increased by the sealed files, and by the entries that were left out.
 	Tally *report.Tally
 }
 
-// AddOptionsOfShare returns s with the options with which the user shares path, if it is shared.
+// AddOptionsOfShare returns s with the exclusions of the user's shares, and with the hidden files if the share of path has them.
 func (s Selection) AddOptionsOfShare(c *catalog.Catalog, path string) (Selection, error) {
 	shared, _, err := c.ByPath(path)
+	if err != nil {
+		return s, err
+	}
 	how, _ := add.OptionsOf(shared)
 	s.Hidden = s.Hidden || how.Hidden
-	s.ExcludedByShare = how.Exclude
+
+	s.Rules, err = exclusion.Find(c, exclusion.Query{Dir: path})
 	return s, err
 }
 
-// SealAsShared is like Seal, but leaves out the same files as the user's share of path, if there is one.
+// SealAsShared is like Seal, but leaves out what the user's shares exclude.
 func SealAsShared(ctx context.Context, c *catalog.Catalog, path string, chosen Selection, w io.Writer, progress func(report.Progress)) (seal.Head, *report.Problems, error) {
 	chosen, err := chosen.AddOptionsOfShare(c, path)
 	if err != nil {
@@ -131,7 +136,6 @@ func (j *job) sealDir(path string, info fs.FileInfo, chosen Selection) (seal.Hea
 	if err != nil {
 		return seal.Head{}, err
 	}
-	byShare, _ := disk.ReadPatterns(chosen.ExcludedByShare) // they were valid when the share was added
 	root, err := os.OpenRoot(path)
 	if err != nil {
 		return seal.Head{}, err
@@ -145,7 +149,7 @@ func (j *job) sealDir(path string, info fs.FileInfo, chosen Selection) (seal.Hea
 		check = func(string, bool) error { return nil }
 	}
 	walked := map[names.Path]disk.WalkEntry{}
-	w := &disk.Walker{Root: root, Hidden: chosen.Hidden, Exclude: excluded, AlsoExclude: byShare, Problem: j.problems.Add,
+	w := &disk.Walker{Root: root, Hidden: chosen.Hidden, Exclude: excluded, Inherited: chosen.Rules.ForWalk(nil), Problem: j.problems.Add,
 		Skip: func(local string, _ disk.Identity, dir bool) bool {
 			return dir && node.IsHome(filepath.Join(path, filepath.FromSlash(local)))
 		},

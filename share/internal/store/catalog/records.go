@@ -105,7 +105,11 @@ type HowAdded struct {
 	Exclude []string `json:"exclude,omitempty"`
 	// ByPlace is false in the records of release 0.3.0 and earlier, which also left out files because of their bytes.
 	ByPlace bool `json:"by_place,omitempty"`
-	// ExcludedByShare has the patterns that an owned record has taken from the user's share of its directory.
+	// Places recognize the entries that Exclude names by their paths.
+	Places []Place `json:"places,omitempty"`
+	// Inherited has the exclusions of other shares that applied to this version.
+	Inherited []Exclusion `json:"inherited,omitempty"`
+	// ExcludedByShare is what release 0.4.0 has written instead of Inherited: the patterns of the share of the same directory.
 	ExcludedByShare []string `json:"excluded_by_share,omitempty"`
 	// LeftOut has the problems that the directory of an offer had when it was sent. These entries stay out of later versions.
 	LeftOut LeftOut `json:"left_out,omitzero"`

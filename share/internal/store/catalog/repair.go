@@ -72,7 +72,7 @@ func (c *Catalog) salvageFrom(path string) (r report.CatalogRepaired, err error)
 	s := &salvage{c: c, old: old, gaps: map[string]gap{}}
 	for _, name := range [][]byte{bucketOutboards, bucketOwners, bucketOwnerNotes, bucketFollowed, bucketFollowedFiles, bucketRestricted, bucketVersions, bucketSightings,
 		bucketWithdrawals, bucketNetwork, bucketContentNetworks, bucketClosedContents, bucketFarCommands, bucketLinked,
-		bucketSaved, bucketFetched, bucketLeftOut, bucketTargets, bucketReplicas, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketRemoved} {
+		bucketSaved, bucketFetched, bucketLeftOut, bucketExcluded, bucketTargets, bucketReplicas, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketRemoved} {
 		if err := s.copyBucket(name); err != nil {
 			return r, err
 		}

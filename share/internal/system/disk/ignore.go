@@ -40,11 +40,10 @@ func (w *Walker) loadIgnorePatterns(in *os.Root, base string, names []string, ig
 	if err != nil {
 		return nil, err
 	}
-	if (ignored != nil || w.excluded != nil || w.alsoExcluded != nil) && isCaseInsensitiveDir(in, names) {
+	if (ignored != nil || w.excluded != nil) && isCaseInsensitiveDir(in, names) {
 		// From now on, w.excluded ignores case everywhere, even in directories on other disks.
 		ignored = ignored.ignoringCase()
 		w.excluded = w.excluded.ignoringCase()
-		w.alsoExcluded = w.alsoExcluded.ignoringCase()
 	}
 	return ignored, nil
 }
@@ -253,6 +252,7 @@ func (r *IgnoreFiles) Shrunk(sizes map[string]int64) bool {
 // end with the same text as its name or path. A nil *patterns excludes nothing.
 type patterns struct {
 	base   string    // directory to which the patterns are relative: "" or ending in '/', in NFC
+	above  DirAbove  // set instead of base for an ignore file above the root
 	around *patterns // patterns of the parent directory; they apply if none of these patterns matches
 	// beside has the patterns of another ignore file in the same directory. An entry is excluded if one of the files
 	// alone would exclude it, so that a '!' in one does not undo a rule of the other.
@@ -354,11 +354,18 @@ func (x *PatternIndex) FindCandidates(text string, yield func([]int)) {
 
 // excludesPath reports whether the patterns exclude an entry. The entry's path must be in NFC.
 func (s *patterns) excludesPath(local string, dir bool) bool {
+	return s.findExcludingFile(local, dir) != nil
+}
+
+// findExcludingFile returns the patterns of the directory that excludes an entry, or nil.
+func (s *patterns) findExcludingFile(local string, dir bool) *patterns {
 	for ; s != nil; s = s.around {
 		rel, below := strings.CutPrefix(local, s.base)
 		if !below {
 			continue
 		}
+		rel = s.above.ToRoot + rel
+
 		allKeep := true
 		for file := s; file != nil; file = file.beside {
 			last := file.lastMatch(&file.byName, path.Base(rel), dir, -1)
@@ -366,14 +373,14 @@ func (s *patterns) excludesPath(local string, dir bool) bool {
 			if last < 0 {
 				allKeep = false
 			} else if !file.list[last].keep {
-				return true
+				return s
 			}
 		}
 		if allKeep {
-			return false
+			return nil
 		}
 	}
-	return false
+	return nil
 }
 
 // lastMatch returns the position of the last pattern in x that matches text. It tries only patterns at positions

@@ -79,9 +79,8 @@ func (w *Walker) isExcludedByRealPath(local string, link, dir bool) bool {
 			end = len(real)
 		}
 		ignored, err := w.loadPatternsAlongPath(path.Dir(real[:end]))
-		seen := names.Normalize(real[:end])
 		isDir := dir || end < len(real)
-		if err != nil || w.isExcluded(seen, isDir, ignored) {
+		if err != nil || w.isExcluded(real[:end], isDir, ignored) {
 			return true // err is not reported here, because the walk reports it when it reaches that directory
 		}
 	}
@@ -111,7 +110,7 @@ func (w *Walker) loadPatternsAlongPath(dir string) (*patterns, error) {
 	if list, ok := w.linked.ignored[dir]; ok {
 		return list, nil
 	}
-	var around *patterns
+	around := w.above
 	base := ""
 	if dir != "." {
 		var err error

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -88,7 +87,7 @@ func (e *UnknownRulesError) needs(local string, dir bool) bool {
 }
 
 func (r *Rules) excludesEntry(in dirRules, local string, dir bool) bool {
-	return r.walker.isExcluded(names.Normalize(local), dir, in.ignored) || slices.ContainsFunc(in.foreign, func(excludes Filter) bool { return excludes(local, dir) })
+	return r.walker.isExcluded(local, dir, in.ignored) || slices.ContainsFunc(in.foreign, func(excludes Filter) bool { return excludes(local, dir) })
 }
 
 func (r *Rules) readDirRules(dir string) dirRules {

@@ -45,8 +45,8 @@ type Walker struct {
 	Enter   func(local string) // if set, called before a directory is read
 	// IsTransient, if set, returns true for files that will soon be gone. They are left out, and are no problem unless it reports one.
 	IsTransient func(local string, problem func(report.Problem)) bool
-	// AlsoExclude is a second list like Exclude. An exception in one list does not undo the other.
-	AlsoExclude []Pattern
+	// Inherited has the rules of other directories.
+	Inherited Inherited
 	// Includes, if set, returns false for entries that are left out without being a problem.
 	Includes func(p names.Path, isDir bool) bool
 	// Only, if set, limits the walk: it returns the names to visit in a directory. An entry need not exist.
@@ -69,15 +69,27 @@ type Walker struct {
 
 	Ignores *IgnoreFiles // records the ignore files; may be nil
 
-	excluded     *patterns       // patterns of Exclude
-	alsoExcluded *patterns       // patterns of AlsoExclude
-	ctx          context.Context // context of Walk
-	linked       linkedDirs
+	excluded *patterns       // patterns of Exclude
+	above    *patterns       // patterns of the ignore files in Inherited.Above
+	ctx      context.Context // context of Walk
+	linked   linkedDirs
 }
 
-// isExcluded reports whether patterns exclude the entry at the path local, which must be a result of names.Normalize.
+// isExcluded reports whether rules exclude the entry at the path local.
 func (w *Walker) isExcluded(local string, dir bool, ignored *patterns) bool {
-	return w.excluded.excludesPath(local, dir) || w.alsoExcluded.excludesPath(local, dir) || ignored.excludesPath(local, dir)
+	seen := names.Normalize(local)
+	if w.excluded.excludesPath(seen, dir) {
+		return true
+	}
+
+	file := ignored.findExcludingFile(seen, dir)
+	if file == nil {
+		return w.Inherited.Excludes != nil && w.Inherited.Excludes(local, dir)
+	}
+	if file.above.Dir != "" && w.Inherited.NoteIgnored != nil {
+		w.Inherited.NoteIgnored(local, dir, file.above)
+	}
+	return true
 }
 
 const mountsMax = 100
@@ -112,9 +124,8 @@ func (w *Walker) recordVanishedMounts(dir string, ignored *patterns, there []*Wa
 		if path.Dir(local) != dir || slices.ContainsFunc(there, func(e *WalkEntry) bool { return e.Local == local }) {
 			continue
 		}
-		seen := names.Normalize(local)
 		p, err := names.ParsePath(local)
-		if err == nil && !w.isExcluded(seen, true, ignored) {
+		if err == nil && !w.isExcluded(local, true, ignored) {
 			gone = append(gone, &WalkEntry{Local: local, Path: p, trouble: w.checkAndRecordMount(local, false)})
 		}
 	}
@@ -203,20 +214,19 @@ func isInternalFileName(name string) bool {
 // a reason that the user did not choose.
 func (w *Walker) decideWhetherToShare(in *os.Root, base, name string, ignored *patterns) (WalkEntry, bool) {
 	local := base + name
-	seen := names.Normalize(local)
 	switch {
 	case isInternalFileName(name):
 		return w.omitEntry(local)
 	case !w.Hidden && isHidden(name):
-		w.countHidden(seen, ignored)
+		w.countHidden(local, ignored)
 		return w.omitEntry(local)
 	}
 	info, link, err := w.statInRoot(in, base, name)
 	switch {
 	case err == errHidden:
-		w.countHidden(seen, ignored)
+		w.countHidden(local, ignored)
 		return w.omitEntry(local)
-	case err == nil && w.isExcluded(seen, info.IsDir(), ignored), err != nil && (w.isExcluded(seen, false, ignored) || w.isExcluded(seen, true, ignored)):
+	case err == nil && w.isExcluded(local, info.IsDir(), ignored), err != nil && (w.isExcluded(local, false, ignored) || w.isExcluded(local, true, ignored)):
 		return w.omitEntry(local)
 	case err == nil && w.isExcludedByRealPath(local, link, info.IsDir()):
 		return w.omitEntry(local)
@@ -246,6 +256,9 @@ func (w *Walker) decideWhetherToShare(in *os.Root, base, name string, ignored *p
 	}
 	if err != nil {
 		return WalkEntry{Local: local, Path: p, trouble: err}, true
+	}
+	if w.Inherited.NoteIncluded != nil {
+		w.Inherited.NoteIncluded(local, info.IsDir())
 	}
 	return WalkEntry{Local: local, Path: p, Dir: info.IsDir(), Link: link, Info: compactInfo(info)}, true
 }
@@ -290,13 +303,17 @@ func mayBeTemporary(err error) bool {
 func (w *Walker) Walk(ctx context.Context) error {
 	w.excluded = newPatterns("", w.Exclude, nil)
 	w.ctx = ctx
-	w.alsoExcluded = newPatterns("", w.AlsoExclude, nil)
 	w.linked = linkedDirs{at: map[string]string{}, ignored: map[string]*patterns{}, deep: map[string]bool{}}
 	info, err := StatIn(w.Root, ".")
 	if err != nil {
 		return err
 	}
-	err = w.walkDir(".", nil, []Identity{IdentityOf(info)})
+	w.above, err = w.readIgnoreFilesAbove()
+	if err != nil {
+		return err
+	}
+
+	err = w.walkDir(".", w.above, []Identity{IdentityOf(info)})
 	if closed, ok := errors.AsType[*closedDir](err); ok {
 		return closed.err
 	}

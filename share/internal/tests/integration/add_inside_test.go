@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -59,7 +60,13 @@ func TestFolderKeepsTheExcludesOfAShareInside(t *testing.T) {
 		ann.Write(t, name, []byte(name))
 	}
 	ann.Add(t, filepath.Join(ann.Folder, "work/site"), share.AddOptions{Exclude: []string{"key", "/raw/"}})
-	checkLeftOut(t, ann, filepath.Join(ann.Folder, "work"), share.AddOptions{}, "site/key", "site/raw")
+
+	var warnings []string
+	s := ann.Add(t, filepath.Join(ann.Folder, "work"), share.AddOptions{Warn: func(text string) { warnings = append(warnings, text) }})
+	isNamed := func(text string) bool { return strings.Contains(text, ": site/key, site/raw/;") }
+	if s.Files != 2 || s.ProblemCount != 0 || !slices.ContainsFunc(warnings, isNamed) {
+		t.Errorf("the folder has %d files and %d problems, with the warnings %q; want key and site/page", s.Files, s.ProblemCount, warnings)
+	}
 }
 
 func TestFolderGoesWholeBeyondTheBoundsOfItsDownloads(t *testing.T) {

@@ -1,0 +1,200 @@
+// Package exclusion answers: what stays out of this directory? add, send, links and pin all ask it.
+//
+// An exclusion belongs to its path. So the --exclude and the ignore files of a share also apply to a command for a directory
+// inside that share or around it. They never apply to the path of the command itself, because the user has typed that. A record
+// keeps the exclusions under which it was made when their share ends. A new command only names them.
+//
+// Find collects the rules, and Rules.ForWalk gives them to a walk. Package disk has the meaning of patterns, and package access
+// decides who may get the files that remain.
+package exclusion
+
+import (
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/names"
+)
+
+// Query describes a directory that is about to be read.
+type Query struct {
+	Dir string // absolute
+	// Own, if set, is the exclusion of the share of Dir that is being made. It replaces the recorded one.
+	Own *catalog.Exclusion
+	// Kept has the exclusions under which an earlier version of the same record was made. Those of today replace them.
+	Kept []catalog.Exclusion
+}
+
+// Rules are the exclusions that reach one directory.
+type Rules struct {
+	spellings []string // of the directory: as it was typed, and without symbolic links
+	inherited []catalog.Exclusion
+	ended     []catalog.Exclusion
+	own       catalog.Exclusion // without patterns, which the walk applies itself
+}
+
+// Find returns the rules for a directory, as they are now.
+func Find(c *catalog.Catalog, q Query) (Rules, error) {
+	r := Restore(q.Dir, nil)
+	var present, ended []catalog.Exclusion
+	for _, dir := range r.spellings {
+		records, err := c.RecordsAround(dir)
+		if err != nil {
+			return r, err
+		}
+		for _, record := range records {
+			if e, ok := OfShare(record); ok {
+				present = append(present, e)
+			}
+		}
+
+		more, err := c.EndedExclusionsAround(dir)
+		if err != nil {
+			return r, err
+		}
+		ended = append(ended, more...)
+	}
+
+	r.choose(q, present, ended)
+	return r, nil
+}
+
+// Restore returns the rules under which a record was made. inherited is a result of Rules.ListInherited.
+func Restore(dir string, inherited []catalog.Exclusion) Rules {
+	return Rules{spellings: slices.Compact([]string{dir, disk.ResolveExistingLinks(dir)}), inherited: inherited}
+}
+
+// OfShare returns false unless the user has added r as a directory.
+func OfShare(r catalog.Record) (_ catalog.Exclusion, ok bool) {
+	how := r.HowAdded()
+	if how == nil || r.Stage != catalog.StageLive || r.Kind != names.KindDir {
+		return catalog.Exclusion{}, false
+	}
+	return catalog.Exclusion{Dir: r.Path, Patterns: how.Exclude, Places: how.Places}, true
+}
+
+// choose takes one exclusion for each directory: that of its present share, or else the kept one, or else the ended one.
+func (r *Rules) choose(q Query, present, ended []catalog.Exclusion) {
+	isDecided := map[string]bool{}
+	if q.Own != nil {
+		r.own = catalog.Exclusion{Dir: q.Dir, Places: q.Own.Places}
+		isDecided[q.Dir] = true
+	}
+
+	for _, e := range slices.Concat(present, q.Kept) {
+		hasIgnoreFilesAbove := r.locate(e.Dir).toRoot != ""
+		if !isDecided[e.Dir] && (len(e.Patterns) > 0 || hasIgnoreFilesAbove) {
+			r.inherited = append(r.inherited, e)
+		}
+		isDecided[e.Dir] = true
+	}
+	slices.SortFunc(r.inherited, func(a, b catalog.Exclusion) int { return strings.Compare(a.Dir, b.Dir) })
+
+	for _, e := range ended {
+		isReplacedNow := q.Own != nil && e.Dir == q.Dir
+		if !isDecided[e.Dir] || isReplacedNow {
+			r.ended = append(r.ended, e)
+		}
+	}
+}
+
+// ListInherited returns what a record must store for Query.Kept and Restore.
+func (r Rules) ListInherited() []catalog.Exclusion { return r.inherited }
+
+// position says where a directory is, seen from the root of a walk. Both paths end in '/' unless they are empty.
+type position struct {
+	toRoot   string // for a directory above the root
+	fromRoot string // for one below it
+	isApart  bool
+}
+
+func (r Rules) locate(dir string) position {
+	for _, root := range r.spellings {
+		if local, ok := findInside(dir, root); ok {
+			return position{toRoot: local}
+		}
+		if local, ok := findInside(root, dir); ok {
+			return position{fromRoot: local}
+		}
+	}
+	return position{isApart: true}
+}
+
+// findInside returns the path from dir to inner, which ends in '/', or "" if they are the same.
+func findInside(dir, inner string) (local string, ok bool) {
+	local, err := filepath.Rel(dir, inner)
+	switch {
+	case err != nil || !filepath.IsLocal(local):
+		return "", false
+	case local == ".":
+		return "", true
+	}
+	return filepath.ToSlash(local) + "/", true
+}
+
+// ForWalk returns the rules in the form of package disk. The walk records in the findings what they have done.
+func (r Rules) ForWalk(found *Findings) disk.Inherited {
+	w := disk.Inherited{Above: r.listDirsAbove()}
+	w.NoteIgnored = func(local string, isDir bool, by disk.DirAbove) {
+		found.note(cause{ignoredAbove, filepath.Join(by.Dir, disk.IgnoreFile)}, local, isDir)
+	}
+
+	excluding := slices.Concat(r.compile(movedInside, r.own), r.compile(excludedByShare, r.inherited...))
+	if len(excluding) > 0 {
+		w.Excludes = func(local string, isDir bool) bool { return found.noteFirstMatch(excluding, local, isDir) }
+	}
+
+	if ended := r.compile(onceExcluded, r.ended...); len(ended) > 0 {
+		w.NoteIncluded = func(local string, isDir bool) { found.noteFirstMatch(ended, local, isDir) }
+	}
+	return w
+}
+
+// listDirsAbove returns the directories from the outermost share down to the parent of the root.
+func (r Rules) listDirsAbove() (dirs []disk.DirAbove) {
+	var next disk.DirAbove
+	for _, e := range r.inherited {
+		if toRoot := r.locate(e.Dir).toRoot; len(toRoot) > len(next.ToRoot) {
+			next = disk.DirAbove{Dir: e.Dir, ToRoot: toRoot}
+		}
+	}
+
+	for next.ToRoot != "" {
+		dirs = append(dirs, next)
+		step, rest, _ := strings.Cut(next.ToRoot, "/")
+		next = disk.DirAbove{Dir: filepath.Join(next.Dir, step), ToRoot: rest}
+	}
+	return dirs
+}
+
+// rule is one exclusion, for the paths of a walk.
+type rule struct {
+	cause   cause
+	matches disk.Filter
+}
+
+func (r Rules) compile(kind causeKind, list ...catalog.Exclusion) (rules []rule) {
+	for _, e := range list {
+		at := r.locate(e.Dir)
+		if at.isApart || len(e.Patterns)+len(e.Places) == 0 {
+			continue
+		}
+
+		root := r.spellings[len(r.spellings)-1]
+		matchesPattern := disk.NewFilter(e.Dir, e.Patterns)
+		matches := func(local string, isDir bool) bool {
+			inner, isInside := strings.CutPrefix(local, at.fromRoot)
+			if isInside && matchesPattern(at.toRoot+inner, isDir) {
+				return true
+			}
+			return slices.ContainsFunc(e.Places, func(p catalog.Place) bool {
+				return p.Name == path.Base(local) && isAtPlace(p, filepath.Join(root, filepath.FromSlash(local)))
+			})
+		}
+		rules = append(rules, rule{cause{kind, e.Dir}, matches})
+	}
+	return rules
+}

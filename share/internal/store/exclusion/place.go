@@ -1,0 +1,72 @@
+package exclusion
+
+import (
+	"path/filepath"
+	"slices"
+
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+)
+
+// A pattern such as 2026/private names one entry, and would lose it when 2026 is renamed. So a share also records which entry that
+// is. It stays out as long as it keeps its own name.
+
+// placesMax limits the places of one pattern, because a build may make its directory anew each day.
+const placesMax = 16
+
+// UpdatePlaces returns the places for the patterns of e: those that it has, and those of the entries that its patterns name now.
+func UpdatePlaces(e catalog.Exclusion) (places []catalog.Place) {
+	if len(e.Patterns) == 0 {
+		return nil
+	}
+
+	isExcluded := disk.NewFilter(e.Dir, e.Patterns)
+	for _, pattern := range e.Patterns {
+		own := slices.DeleteFunc(slices.Clone(e.Places), func(p catalog.Place) bool { return p.Pattern != pattern })
+		if now, ok := findPlace(e.Dir, pattern, isExcluded); ok && !slices.Contains(own, now) {
+			own = append(own[:min(len(own), placesMax-1)], now)
+		}
+
+		for _, p := range own {
+			if !slices.Contains(places, p) { // the pattern may be repeated
+				places = append(places, p)
+			}
+		}
+	}
+	return places
+}
+
+// findPlace returns false unless the pattern names one existing entry, which no exception brings back.
+func findPlace(dir, pattern string, isExcluded disk.Filter) (_ catalog.Place, ok bool) {
+	local, ok := disk.ReadNamedPath(pattern)
+	if !ok {
+		return catalog.Place{}, false
+	}
+	path := filepath.Join(disk.ResolveExistingLinks(dir), filepath.FromSlash(local))
+	info, err := disk.Lstat(path)
+	if err != nil || !isExcluded(local, info.IsDir()) {
+		return catalog.Place{}, false
+	}
+
+	p := catalog.Place{Pattern: pattern, Name: filepath.Base(path), Parent: readMark(filepath.Dir(path))}
+	if info.IsDir() {
+		p.Itself = readMark(path)
+	}
+	return p, p.Parent.Number != 0
+}
+
+// isAtPlace reports whether an entry with the name of p is the one that p stands for.
+func isAtPlace(p catalog.Place, path string) bool {
+	isSameDir := p.Itself.Number != 0 && readMark(path) == p.Itself
+	return isSameDir || readMark(filepath.Dir(path)) == p.Parent
+}
+
+// readMark returns the zero value if path does not exist.
+func readMark(path string) catalog.EntryMark {
+	mark, hasBirthTime := catalog.MarkFile(path)
+	stored := catalog.EntryMark{Number: mark.Number}
+	if hasBirthTime {
+		stored.Born = mark.Born.UnixNano()
+	}
+	return stored
+}
