@@ -62,6 +62,7 @@ const (
 	shareUnlisted  FaultKind = "blocked: a share is no longer listed"
 	besideRefused  FaultKind = "refused: a command that would work alone"
 
+	gapUnsaid       FaultKind = "untrue: a folder lacks files without a word"
 	notFoundUntrue  FaultKind = "untrue: not found"
 	sentUntrue      FaultKind = "untrue: sent"
 	promiseBroken   FaultKind = "blocked: a promised file does not arrive"

@@ -42,13 +42,18 @@ func TestMain(m *testing.M) {
 
 func TestHistories(t *testing.T) { testHistories(t, runEitherKind, testset.Count(3, 100, 3000)) }
 
-// runEitherKind tells a history of one path for an even seed, and otherwise one of the whole household.
+// runEitherKind tells a history of the whole household for an odd seed. The even ones take turns: one path, and nested folders.
 func runEitherKind(t *testing.T, seed uint64) *Story {
+	if seed%4 == 0 {
+		return RunNested(t, seed)
+	}
 	if seed%2 == 0 {
 		return RunOnePath(t, seed)
 	}
 	return Run(t, seed)
 }
+
+func TestNested(t *testing.T) { testHistories(t, RunNested, 1) }
 
 func TestNights(t *testing.T) { testHistories(t, RunNights, testset.Count(2, 6, 1000)) }
 
