@@ -99,7 +99,9 @@ func TestAddAsksAboutTheExclusionsOfAnEndedShare(t *testing.T) {
 
 func TestCommandsNameThePrivateDownloadsThatTheyInclude(t *testing.T) {
 	tellStory(t, func(w *world) {
-		ann, bob := w.addServer("ann"), w.addServer("bob")
+		ann, bob := w.addServer("ann"), w.addDevice("bob", w.home)
+		bob.id = w.awaitText(w.launch(bob, "daemon --json --accept-left 1G"), `"peer_id":"(\w+)"`)
+		w.expect(bob, exitDone, "trust "+ann.id+" --as ann")
 		w.createGroup(ann, bob)
 		w.saveFile(ann, "inbox/manual.pdf", "manual")
 		w.expect(ann, exitDone, "get "+w.sendAndShow(bob, w.saveFile(bob, "payslip.pdf", "pay"), "sends")+" -o inbox/")
