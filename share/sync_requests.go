@@ -141,24 +141,16 @@ func (l *Library) FreeSynced(ctx context.Context, path string, o ChooseOptions) 
 // CountSoleFiles returns how many files of the synced folder dir may be on one device alone, because others have freed them or never
 // fetched them. device is its name or peer ID, or "" for this one. Ask the user before StopSync or RemoveFromSync if there are any.
 func (l *Library) CountSoleFiles(ctx context.Context, dir, device string) (int64, error) {
-	all, _, err := l.CountSoleAndWithheldFiles(ctx, dir, device)
-	return all, err
-}
-
-// CountSoleAndWithheldFiles is CountSoleFiles, and also returns how many of these files that device excludes. It is for p2pshare
-// itself, and may change.
-func (l *Library) CountSoleAndWithheldFiles(ctx context.Context, dir, device string) (all, withheld int64, err error) {
-	sole, err := inSyncedFolder(ctx, l, dir, func(ctx context.Context, h synced.Handle) (requests.SoleFiles, error) {
+	return inSyncedFolder(ctx, l, dir, func(ctx context.Context, h synced.Handle) (int64, error) {
 		if device == "" {
 			return requests.CountSoleFiles(ctx, h, l.node.ID())
 		}
 		leaving, err := members.FindDevice(h.Describe(), device)
 		if err != nil {
-			return requests.SoleFiles{}, err
+			return 0, err
 		}
 		return requests.CountSoleFiles(ctx, h, leaving.Peer)
 	})
-	return sole.All, sole.Withheld, err
 }
 
 // PauseSync stops all sending and receiving for the synced folder dir, for the given time or, if that is 0, until ResumeSync. The pause

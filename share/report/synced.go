@@ -55,7 +55,7 @@ type Synced struct {
 	Lost int64 `json:"lost,omitempty"`
 	// the first 20 of those, as paths in the folder
 	LostPaths []names.Path `json:"lost_paths,omitempty"`
-	// number of files whose newest version is missing here because its only source has excluded the file; sync --dismiss clears them
+	// only from a daemon of 0.4.0: number of files whose newest version is missing here because its only source has excluded the file
 	Withheld int64 `json:"withheld,omitempty"`
 	// the first 20 of those, as paths in the folder
 	WithheldPaths []names.Path `json:"withheld_paths,omitempty"`

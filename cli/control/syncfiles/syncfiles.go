@@ -75,7 +75,7 @@ func (*SyncOutcome) Event() string { return "sync_outcome" }
 // SoleFiles is the answer of GET /sync/sole.
 type SoleFiles struct {
 	Files    int64 `json:"files"`              // number of files that no other device that is online has
-	Withheld int64 `json:"withheld,omitempty"` // how many of them the device excludes, so that the others can't fetch them
+	Withheld int64 `json:"withheld,omitempty"` // only from a daemon of 0.4.0: how many of them the device excludes
 }
 
 // ageMax keeps the age of files within the range of a time.Duration.
@@ -136,7 +136,7 @@ func (s server) freeFiles(r *http.Request, req FreeRequest, out *api.Stream) (ap
 func (s server) countSoleFiles(r *http.Request) (SoleFiles, error) {
 	query := r.URL.Query()
 	return callAtPath(query.Get("path"), func(path string) (sole SoleFiles, err error) {
-		sole.Files, sole.Withheld, err = s.CountSoleAndWithheldFiles(r.Context(), path, query.Get("device"))
+		sole.Files, err = s.CountSoleFiles(r.Context(), path, query.Get("device"))
 		return sole, err
 	})
 }

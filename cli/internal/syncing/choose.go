@@ -122,11 +122,8 @@ func confirmLeaving(ctx context.Context, con *console.Console, use *connect.Sess
 		return nil
 	}
 	warning := fmt.Sprintf("%s may be only on %s, because other devices have only a part of the folder", human.Plural(int(sole.Files), "file"), share.Escape(cmp.Or(device, "this device")))
-	remedy := "first run p2pshare sync --fetch with the path of the folder on a device that stays"
-	if sole.Withheld > 0 {
-		remedy = "first end the rule that excludes files there, and run p2pshare sync --fetch with the path of the folder on a device that stays"
-	}
-	if sole.Withheld == sole.Files && !con.IsInteractive() { // a person has excluded them, and scripts need no flag for that
+	const remedy = "first run p2pshare sync --fetch with the path of the folder on a device that stays"
+	if sole.Withheld == sole.Files && !con.IsInteractive() { // a daemon of 0.4.0 counts excluded files, and scripts need no flag for that
 		con.PrintWarning("%s", warning)
 		return nil
 	}

@@ -41,7 +41,7 @@ func (f *syncFlags) addTo(cmd *cobra.Command) {
 	flags.StringVar(&f.remove, "remove", "", "remove this `DEVICE` from DIR: its name or device ID")
 	flags.BoolVar(&f.restore, "restore", false, "if DIR asks: get the files back from the other devices")
 	flags.BoolVar(&f.accept, "accept", false, "if DIR asks: make the other devices like this one")
-	flags.BoolVar(&f.dismiss, "dismiss", false, "clear the lists of lost and missed files of DIR")
+	flags.BoolVar(&f.dismiss, "dismiss", false, "clear the list of the lost files of DIR")
 	flags.BoolVar(&f.history, "history", false, "list the changes and versions of a file or folder")
 	flags.BoolVar(&f.undo, "undo", false, "undo the last step in a file or folder, on all devices")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "with --undo: only show what would change")

@@ -229,9 +229,6 @@ func attentionLines(con *console.Console, d *control.SyncedDir) []string {
 	}
 	lines = append(lines, human.FileListLines("not synced", "not synced", problems, d.ProblemCount)...)
 	lines = append(lines, gapLines(d)...)
-	if d.Withheld > 0 {
-		lines = append(lines, "do: end that rule on the device that has the files, or clear this list with p2pshare sync --dismiss "+dir)
-	}
 	if d.Kept > 0 {
 		lines = append(append(lines, human.FileListLines("kept", "kept", d.KeptPaths, d.Kept)...), "do: "+control.KeptRemedy)
 	}
@@ -256,7 +253,7 @@ func attentionLines(con *console.Console, d *control.SyncedDir) []string {
 	return lines
 }
 
-// gapLines names the files that no other device takes, the devices that could not be checked, and the files that did not arrive.
+// gapLines names the files that no other device takes, and the devices that could not be checked.
 func gapLines(d *control.SyncedDir) (lines []string) {
 	if len(d.OnlyHerePaths) > 0 {
 		lines = append(lines, human.FileListLines("only on this device", "only on this device", escapePaths(d.OnlyHerePaths), d.OnlyHere)...)
@@ -264,8 +261,7 @@ func gapLines(d *control.SyncedDir) (lines []string) {
 	if unchecked := nameDevices(d, func(device share.SyncedDevice) bool { return device.Unchecked }); unchecked != "" {
 		lines = append(lines, "not checked: the newest changes on "+unchecked+" may be missing; keep p2pshare running there, and upgrade it if it is older")
 	}
-	const withheld = "excluded at its source"
-	return append(lines, human.FileListLines(withheld, withheld, escapePaths(d.WithheldPaths), d.Withheld)...)
+	return lines
 }
 
 // remedyLines returns what the user can do if a folder asks or waits, unless its state says that already. dir stands for the folder

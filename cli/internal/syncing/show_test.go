@@ -48,8 +48,6 @@ func TestSyncShowsWhatAFolderNeeds(t *testing.T) {
 			Lost: 1, LostPaths: []share.Path{"b\x1b.txt"}, OldSize: 120 << 20, ScanEvery: 40},
 			[]string{"\n    kept: .p2pshare-old/yours/a.txt\n    kept: 2 more\n    do: ", "\n    newest version lost: b", "--dismiss DIR takes them off",
 				"\n    old versions: 120 MiB in .p2pshare-old\n    checked every 40 s"}, []string{"\x1b"}},
-		"withheld files": {share.Synced{Dir: "work", State: share.FollowCurrent, Withheld: 1, WithheldPaths: []share.Path{"a.raw"}},
-			[]string{"\n    excluded at its source: a.raw\n    do: end that rule", "--dismiss DIR"}, []string{"lost"}},
 		"lost files during a question": {lostAndAsking, []string{"newest version lost: film.mp4", "--dismiss DIR takes them off"}, nil},
 	} {
 		con, _, _ := newTestConsole()

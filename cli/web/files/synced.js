@@ -56,10 +56,10 @@ export function showFolder(dir) {
 
 /**
  * needsAttention reports whether a folder has something for the user to do that its state does not show.
- * @param {{copies: number, kept?: number, lost?: number, withheld?: number, devices: {waits?: boolean, asks?: boolean, problem?: string}[]}} dir
+ * @param {{copies: number, kept?: number, lost?: number, devices: {waits?: boolean, asks?: boolean, problem?: string}[]}} dir
  * @returns {boolean}
  */
-const needsAttention = dir => !!(dir.copies || dir.kept || dir.lost || dir.withheld) || dir.devices.some(isInTrouble)
+const needsAttention = dir => !!(dir.copies || dir.kept || dir.lost) || dir.devices.some(isInTrouble)
 
 /** @type {(device: {waits?: boolean, asks?: boolean, problem?: string, paused?: boolean}) => boolean} */
 const isInTrouble = device => !device.paused && !!(device.problem || device.waits || device.asks)
@@ -124,7 +124,7 @@ function makeRow({ dir: path, name: given }) {
     if (await ask(t.stopSyncingAsk(name), means, t.stopSyncing, () => remove('sync', { dir: path }))) tell(t.notSyncedNow(name))
   }))
   const pause = makePause(path, name)
-  const news = [makeQuestion, makeCode, makeDepartures, makeConflicts, makeKept, makeLost, makeWithheld, makeProblems].map(make => make(path, name))
+  const news = [makeQuestion, makeCode, makeDepartures, makeConflicts, makeKept, makeLost, makeProblems].map(make => make(path, name))
   const rest = [makeDevices, makeHistory, makeTree, makeExclusions, makeUpkeep].map(make => make(path, name))
   const details = h('div', { hidden: true },
     h('div', { class: 'item summary' }, meta, h('div', { class: 'acts' }, add, pause.element, revealer(() => path, name), stop)), rest.map(part => part.element))
@@ -306,12 +306,6 @@ function makeKept(path, name) {
 /** @type {(path: string, name: string) => HTMLElement} */
 const makeDismissButton = (path, name) =>
   button(t.clearLost, t.onThing(t.clearLost, name), () => post('sync', { dir: path, answer: 'dismiss', detached: true }))
-
-/** @type {(path: string, name: string) => Part} */
-function makeWithheld(path, name) {
-  const { element, show } = makeFileList({ title: t.withheldFiles, means: t.withheldFilesMeans, name, action: makeDismissButton(path, name) })
-  return { element, update: dir => show(dir.withheld_paths, dir.withheld) }
-}
 
 /** @type {(path: string, name: string) => Part} */
 function makeLost(path, name) {

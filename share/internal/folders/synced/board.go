@@ -220,26 +220,18 @@ func (b *board) tellProgress() messages.Summary {
 func (b *board) listLost() {
 	b.store.mu.Lock()
 	defer b.store.mu.Unlock()
-	var lost, withheld []names.Path
+
+	var lost []names.Path
 	for p, v := range listUnseenLosses(b.store.state, b.store.record.LostSeen) {
-		if b.isHidden(p) || b.store.state.IsHidden(p) {
-			continue
-		}
-		b.lostAt = max(b.lostAt, v.Time)
-		if v.Withheld {
-			withheld = append(withheld, p)
-		} else {
+		if !b.isHidden(p) {
+			b.lostAt = max(b.lostAt, v.Time)
 			lost = append(lost, p)
 		}
 	}
-	b.status.Lost, b.status.LostPaths = countAndShorten(lost)
-	b.status.Withheld, b.status.WithheldPaths = countAndShorten(withheld)
-}
 
-// countAndShorten returns the number of paths, and those that a status shows.
-func countAndShorten(paths []names.Path) (int64, []names.Path) {
-	slices.Sort(paths)
-	return int64(len(paths)), paths[:min(len(paths), pathsShown)]
+	slices.Sort(lost)
+	b.status.Lost = int64(len(lost))
+	b.status.LostPaths = lost[:min(len(lost), pathsShown)]
 }
 
 // forgetLost takes the lost files and old versions off the list.
@@ -248,7 +240,5 @@ func (b *board) forgetLost() error {
 	defer b.store.mu.Unlock()
 	b.status.Lost = 0
 	b.status.LostPaths = nil
-	b.status.Withheld = 0
-	b.status.WithheldPaths = nil
 	return b.store.saveLossesSeen(b.lostAt)
 }

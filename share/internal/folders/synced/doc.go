@@ -28,6 +28,7 @@
 //	leave.go                 how a device stops syncing a folder
 //	moved.go, damage.go      how a folder continues at another path, or after a damage of its stored data
 //	pause.go, settle.go      pauses a folder; syncs it once, with the steps in settle_here.go
+//	withdraw.go, withhold.go forgets the entries that a new rule excludes; checks each upload against the rules
 //	hidden.go                keeps excluded entries off the screens
 //	readings.go              hashes large files beside the loop
 //	doubts.go, backup.go     which changes are doubtful, and the user's answers; restored backups

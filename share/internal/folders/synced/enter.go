@@ -59,8 +59,8 @@ func (s *scan) enterChanges(whole bool) error {
 		for _, e := range s.found {
 			s.enterFound(e, inIndex)
 		}
-		if s.joining || len(s.skipped) > 0 { // the news have arrived before these files were known
-			s.store.reclaimGivenUp(s.state.GivenUp())
+		if s.joining || !s.compared || len(s.skipped) > 0 { // the news have arrived before these files were known, or while 0.4.0 excluded them
+			s.store.reclaimGivenUp(s.state.ListReclaimable())
 		}
 		s.enterFolderMode()
 		entered = s.state.Known[s.state.Run] != before
@@ -304,6 +304,9 @@ func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
 		}
 		if (early && index.IsFile(wanted.ID)) || (s.guard.isAnswered(e.path) && s.store.hasRulesInIndex(e.path)) {
 			v.Was = content.ID{} // it may be a damaged or outdated copy and no edit, so both stay
+		}
+		if wanted.GivenUp && wanted.Was == now.ID && was.ID.IsZero() { // it was withdrawn, and its predecessor has only stood in for it
+			v.Was = wanted.ID
 		}
 		s.state.EnterEdit(e.path, was, now, v)
 	case index.IsFile(now.ID) == index.IsFile(wanted.ID) && mode != modes.OfVersion(wanted):

@@ -39,7 +39,7 @@ func assembleFolder(at site) *folder {
 	f := &folder{site: at, store: &store{site: at}, tasks: make(chan *task)}
 	f.board = &board{site: at, store: f.store, status: report.Synced{State: report.FollowUpdating}}
 	f.holdings = &holdings{site: at, store: f.store, inOld: map[content.ID]string{}, disclaimed: map[names.Path]int{},
-		mismatches: map[names.Path]catalog.HashedFile{}, hiddenOld: map[content.ID]bool{}}
+		mismatches: map[names.Path]catalog.HashedFile{}}
 	f.exchange = &exchange{site: at, store: f.store, board: f.board, holdings: f.holdings, devices: map[peer.ID]*device{}}
 	return f
 }

@@ -43,11 +43,10 @@ func (h Handle) AskToVerify(ctx context.Context, device peer.ID, files Files) (v
 	return maps.Collect(answer.IndexNews.Versions.All()), mark != "" && x.isAble(device, members.CanMarks), nil
 }
 
-// AskWhichArePresent returns those of at most messages.AskedMax contents that a device can send by its records, and those
-// that it withholds.
-func (h Handle) AskWhichArePresent(ctx context.Context, device peer.ID, ids []content.ID) (present, withheld []content.ID, _ error) {
+// AskWhichArePresent returns those of at most messages.AskedMax contents that a device can send by its records.
+func (h Handle) AskWhichArePresent(ctx context.Context, device peer.ID, ids []content.ID) ([]content.ID, error) {
 	answer, err := h.f.exchange.askWhichArePresent(ctx, peer.AddrInfo{ID: device}, ids)
-	return answer.IDs, answer.Withheld, err
+	return answer.IDs, err
 }
 
 // VerifyHere reads the files on this device, and returns those that have the contents of their versions.

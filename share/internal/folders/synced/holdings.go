@@ -25,7 +25,6 @@ type holdings struct {
 
 	// store.mu guards the fields below.
 	inOld      map[content.ID]string             // wanted contents that were found among the old versions, with their local paths
-	hiddenOld  map[content.ID]bool               // wanted contents that were found only among the old versions of excluded files
 	disclaimed map[names.Path]int                // see Handle.Disclaim
 	goneRules  map[names.Path]bool               // ignore files that the user has deleted, but that scan.holdsBack keeps in the index
 	excluded   []names.Path                      // the topmost entries that this device lacks because of a rule
@@ -34,42 +33,28 @@ type holdings struct {
 	wasAsked   bool                              // see checkPromisedOldVersions
 }
 
-// selectPresent returns those of the contents that this device can send, and those that it has only in excluded files. The caller
-// holds mu.
-func (h *holdings) selectPresent(ids []content.ID) (present, withheld []content.ID) {
+// selectPresent returns those of the contents that this device can send. The caller holds mu.
+func (h *holdings) selectPresent(ids []content.ID) []content.ID {
 	if len(ids) == 0 {
-		return nil, nil
+		return nil
 	}
+
 	isPresent := map[content.ID]bool{}
-	isHidden := map[content.ID]bool{}
 	for _, id := range ids {
 		isPresent[id] = h.inOld[id] != ""
-		isHidden[id] = h.hiddenOld[id]
 	}
 	for p, file := range h.store.state.Here.All() {
-		switch _, asked := isPresent[file.ID]; {
-		case !asked:
-		case h.goneRules[p]: // or two devices could wait for each other's rules
-		case h.store.state.IsHidden(p):
-			isHidden[file.ID] = true
-		default:
+		if _, asked := isPresent[file.ID]; asked && !h.goneRules[p] { // or two devices could wait for each other's rules
 			isPresent[file.ID] = true
 		}
 	}
-	for _, id := range ids {
-		if isPresent[id] {
-			present = append(present, id)
-		} else if isHidden[id] {
-			withheld = append(withheld, id)
-		}
-	}
-	return present, withheld
+	return slices.DeleteFunc(slices.Clone(ids), func(id content.ID) bool { return !isPresent[id] })
 }
 
 // listPresent is selectPresent for a caller that does not hold mu.
-func (h *holdings) listPresent(ids []content.ID) (present, withheld []content.ID) {
-	h.store.withLock(func() { present, withheld = h.selectPresent(ids) })
-	return present, withheld
+func (h *holdings) listPresent(ids []content.ID) (present []content.ID) {
+	h.store.withLock(func() { present = h.selectPresent(ids) })
+	return present
 }
 
 // noteFoundInOld records wanted contents that are among the old versions. found has them by their local paths.
@@ -78,19 +63,6 @@ func (h *holdings) noteFoundInOld(found map[string]catalog.HashedFile) {
 	defer h.store.mu.Unlock()
 	for at, file := range found {
 		h.inOld[file.Record.ID] = at
-	}
-}
-
-// noteHiddenOld records which of the contents that were looked for are only among the old versions of excluded files.
-func (h *holdings) noteHiddenOld(sought placing.Contents, isHidden map[content.ID]bool) {
-	h.store.mu.Lock()
-	defer h.store.mu.Unlock()
-	for id := range sought {
-		if isHidden[id] {
-			h.hiddenOld[id] = true
-		} else {
-			delete(h.hiddenOld, id)
-		}
 	}
 }
 

@@ -66,7 +66,7 @@ func (u *update) isIncluded(p names.Path, id content.ID) bool {
 		u.unjudged[p] = true
 		u.Problems.Add(problems.Describe(u.state.FindLocalPath(p), err))
 	}
-	return !excluded && err == nil && !u.state.IsHidden(p) // when a rule ends, a scan must first reclaim the file
+	return !excluded && err == nil
 }
 
 // isIgnoreFileChanging reports whether an ignore file of a directory has just lost lines, as while an editor saves it,
@@ -188,14 +188,4 @@ func (u *update) removeIgnoreFiles(ctx context.Context, dir names.Path) error {
 		}
 	}
 	return nil
-}
-
-// markExcluded records that p is excluded, if it is a directory that was synced. The scan does not look into such a directory, so it can't
-// know when its files have vanished. The user may have deleted them to gain space, which must not reach the other devices when the
-// rule ends. The mark ends when the directory is entered again; see WasExcluded.
-func (s *scan) markExcluded(p names.Path) {
-	if was := s.state.Here.Get(p); was.ID == index.Dir && !was.Excluded {
-		was.Excluded = true
-		s.store.setLocalFile(p, was)
-	}
 }

@@ -67,7 +67,7 @@ func (f *folder) newLoop() *loop {
 	l.old = &oldVersions{site: f.site, store: f.store, board: f.board, holdings: f.holdings, served: l.served,
 		record: cloneOld(f.store.getRecord().OldVersions), searched: map[content.ID]bool{}}
 	l.scanner = &scanner{site: f.site, store: f.store, board: f.board, holdings: f.holdings,
-		schedule: l.schedule, guard: l.guard, disk: l.disk, served: l.served, unread: l.unread,
+		schedule: l.schedule, guard: l.guard, disk: l.disk, served: l.served, unread: l.unread, listKeepers: f.exchange.listKeepers,
 		tree: watch.NewTree(f.dir), late: map[string]bool{}, offSince: f.store.getRecord().LastContact()}
 	l.updater = &updater{site: f.site, store: f.store, board: f.board, holdings: f.holdings, exchange: f.exchange,
 		schedule: l.schedule, guard: l.guard, disk: l.disk, served: l.served, unread: l.unread, old: l.old,
@@ -297,7 +297,7 @@ func (l *loop) expireOld(root *os.Root) {
 	if (&placing.Batch{Archive: *l.old.open(root)}).ClearLeftovers() {
 		l.board.kept.NoteAdded()
 	}
-	l.store.changeState(func() { l.store.state.ForgetOldDeletions(time.Now()) })
+	l.store.changeState(func() { l.store.state.ForgetOldDeletions(time.Now(), l.exchange.isKnownToAll) })
 	l.store.noteOtherSyncProgram(excludes.FindOtherSyncProgram(l.dir))
 	l.storeRecordIfChanged()
 }

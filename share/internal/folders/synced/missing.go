@@ -21,7 +21,7 @@ import (
 
 // The index may want content that is in no folder any more. This has three causes. The only device with the content was killed
 // while it renamed the file. Or the user of that device edited the file again before a conflict copy was saved. Or that device
-// was removed. Content that is only in excluded files is given up in the same way, and is reclaimed when the rule ends.
+// was removed. A device also gives up the files that it excludes; see withdraw.go.
 
 // recoverOrGiveUpMissing looks for the contents that were not downloaded among the old versions, and gives up those
 // that no device has. It reports whether the index must be applied again.
@@ -136,7 +136,7 @@ func listUnseenLosses(s *state.Folder, seenUntil int64) Files {
 	renamedTo := sync.OnceValue(s.CollectNewPaths)
 	for p, v := range s.GivenUp() {
 		switch {
-		case !v.GivenUp || v.Time <= seenUntil:
+		case !v.GivenUp || v.Withheld || v.Time <= seenUntil:
 		case v.Cause == index.ByUndo: // an undo has lost no newest version
 		case v.Cause == index.ByCarrying && !renamedTo()[p]: // a user has changed the file at its old path meanwhile
 		default:
@@ -147,14 +147,11 @@ func listUnseenLosses(s *state.Folder, seenUntil int64) Files {
 }
 
 // reclaimGivenUp enters the files again that other devices have given up while this one, or its disk, was away. If somebody
-// has edited such a file since, that is a conflict. Hidden files wait for the end of their rule. The caller holds mu.
+// has edited such a file since, that is a conflict. The caller holds mu.
 func (st *store) reclaimGivenUp(versions iter.Seq2[names.Path, index.Version]) {
 	displaced := sync.OnceValue(st.state.FindDisplacedFiles)
 	keepFiles := sync.OnceFunc(st.keepFilesOfFailedUndo)
 	for p := range versions {
-		if st.state.IsHidden(p) {
-			continue
-		}
 		v := st.state.Get(p)
 		at := p
 		id := v.FindGivenUp()
@@ -187,9 +184,11 @@ func (st *store) keepPredecessor(p names.Path) {
 		own := st.newVersionFromLocalFile(p)
 		own.Was = v.Was
 		own.GivenUp = true
-		own.Time = v.Time
 		own.Cause = v.Cause
 		own.Withheld = v.Withheld
+		if !v.Withheld { // the list of lost files goes by this time
+			own.Time = v.Time
+		}
 		st.state.Enter(p, own)
 	}
 }
@@ -220,15 +219,15 @@ func (u *update) restoreOldVersions(ctx context.Context) error {
 	return u.RestoreOld(ctx, u.holdings.inOld)
 }
 
-// askWhichAreLost returns those of the contents that no device can send, and those that a device withholds. It returns none unless
-// all devices are online, have looked at their disks, and know exactly what this one knows.
+// askWhichAreLost returns those of the contents that no device can send, and those that a device of 0.4.0 withholds. It
+// returns none unless all devices are online, have looked at their disks, and know exactly what this one knows.
 func (u *update) askWhichAreLost(ctx context.Context, ids []content.ID) (lost, withheld []content.ID) {
 	before := u.exchange.getMembers()
 	online := u.exchange.listOnline()
 	if len(online) != len(before.ByPeer)-1 {
 		return nil, nil
 	}
-	had, withheld := u.holdings.listPresent(ids)
+	had := u.holdings.listPresent(ids)
 	if len(had) == len(ids) {
 		return nil, nil
 	}

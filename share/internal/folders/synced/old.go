@@ -94,7 +94,6 @@ func (o *oldVersions) findAndShare(ctx context.Context, root *os.Root, missing p
 	o.holdings.uploadRules.expire()
 	found := archive.Find(ctx, missing)
 	o.holdings.noteFoundInOld(found)
-	o.holdings.noteHiddenOld(missing, withheld)
 	if o.served.shareFiles(ctx, slices.Collect(maps.Values(found))) != nil {
 		return nil // the next update searches again
 	}

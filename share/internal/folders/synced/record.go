@@ -51,7 +51,8 @@ func (st *store) noteCounts() {
 	r := &st.record
 	r.V = state.RecordVersion
 	if st.state != nil {
-		r.Files, r.Size = st.state.CountShown()
+		r.Files = st.state.Files
+		r.Size = st.state.Size
 		r.AwayFiles = st.state.AwayFiles
 		r.AwaySize = st.state.AwaySize
 	}

@@ -194,9 +194,6 @@ func (u *update) renameDir(ctx context.Context, m move, entries []names.Path) (r
 func (u *update) moveRecords(m move, entries []names.Path) {
 	from, to := u.state.FindLocalPath(m.from), u.state.FindLocalPath(m.to)
 	for _, p := range entries {
-		if u.isLeftBehindInIndex(m, p) { // without a record, it is a new file when its rule ends, and not a deleted one
-			u.store.setLocalFile(p, state.LocalFile{})
-		}
 		if was, local := u.state.Here.Get(p), u.state.FindLocalPath(p); index.IsFile(was.ID) {
 			u.dropped[u.makeAbsolute(local)] = true
 			u.shared = append(u.shared, catalog.HashedFile{Path: u.makeAbsolute(to + local[len(from):]), Record: catalog.FileRecord{ID: was.ID, Identity: was.Identity}})
@@ -215,14 +212,6 @@ func (u *update) moveRecords(m move, entries []names.Path) {
 	was.Name = u.state.Here.Get(m.to).Name
 	u.store.setLocalFile(m.to, was)
 	u.store.setLocalFile(m.from, state.LocalFile{})
-}
-
-// isLeftBehindInIndex reports whether p is an excluded file that the index lacks at its new path.
-func (u *update) isLeftBehindInIndex(m move, p names.Path) bool {
-	next, _ := m.findNewPath(p)
-	id := u.state.Here.Get(p).ID
-	wasGivenUp := index.IsFile(id) && u.state.Get(p).FindGivenUp() == id // after a crash, no file is hidden yet
-	return (u.state.IsHidden(p) || wasGivenUp) && u.state.Get(next).ID != id
 }
 
 // getsOtherRules reports whether p is an ignore file that would be replaced after a rename. The new directory may be

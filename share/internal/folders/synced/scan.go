@@ -39,6 +39,8 @@ type scanner struct {
 	served   *servedFiles
 	unread   *unreadFiles
 
+	listKeepers func() map[string]bool // see exchange.listKeepers
+
 	tree             *watch.Tree
 	takenAt          time.Time // see takeNotifications
 	readers          sync.WaitGroup
@@ -224,6 +226,12 @@ func (s *scan) predatesJoin(local string) bool {
 
 // findChanges sets s.found and s.gone. It reads no file.
 func (s *scan) findChanges(whole bool) error {
+	if !s.compared {
+		if err := s.forgetEntries(s.state.ListMarkedExcluded()); err != nil {
+			return err
+		}
+	}
+
 	files := s.state.Files
 	if !s.served.verified {
 		files = math.MaxInt32 // not known yet
@@ -242,7 +250,7 @@ func (s *scan) findChanges(whole bool) error {
 		return err
 	}
 	s.guard.detectRestoredBackup(s.rewrites, s.joining)
-	if err := s.updateHidden(); err != nil {
+	if err := s.forgetExcluded(); err != nil {
 		return err
 	}
 	for p, was := range s.state.ListInScope(s.scope) {
@@ -252,7 +260,7 @@ func (s *scan) findChanges(whole bool) error {
 		if local := s.state.FindLocalPath(p); !index.IsAtOrBelowAny(p, s.kept) {
 			excluded, err := s.rules.Excludes(local, was.ID == index.Dir)
 			verdict := judgeAbsence(absence{
-				excluded: excluded || err != nil || s.state.WasExcluded(p),
+				excluded: excluded || err != nil,
 				joining:  s.joining,
 				outdated: s.state.Get(p).ID != was.ID,
 			})

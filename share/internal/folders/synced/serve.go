@@ -129,7 +129,7 @@ func (x *exchange) answerRequest(c *messages.Conn, request messages.Message, par
 		return answer, x.store.state.NewsPartFor(request.IndexNews.Known, request.Digest, request.Got, partLen), nil
 	case request.Op == messages.OpHas && len(request.IDs) <= messages.AskedMax:
 		x.holdings.noteAsked()
-		answer.IDs, answer.Withheld = x.holdings.selectPresent(request.IDs)
+		answer.IDs = x.holdings.selectPresent(request.IDs)
 		return answer, index.News{Known: maps.Clone(x.store.state.Known)}, nil
 	}
 	return answer, news, messages.ErrMalformed

@@ -167,7 +167,8 @@ func (f *folder) describeFolder() report.Synced {
 		s.RenamedTwice = selectDoubleRenames(f.store.state, f.store.record.RenamedTwice)
 		s.RenamedTwice = slices.DeleteFunc(s.RenamedTwice, func(r report.DoubleRename) bool { return slices.ContainsFunc(r.To[:], f.board.isHidden) })
 		copies := slices.DeleteFunc(f.store.state.Copies(), f.board.isHidden)
-		s.Files, s.Size = f.store.state.CountShown()
+		s.Files = f.store.state.Files
+		s.Size = f.store.state.Size
 		s.Copies = int64(len(copies))
 		s.CopyPaths = copies[:min(len(copies), pathsShown)]
 	}

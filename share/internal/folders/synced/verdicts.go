@@ -16,7 +16,7 @@ import (
 
 // absence is an entry that this disk had, and no longer has.
 type absence struct {
-	excluded bool // a rule excludes it or did so, or the rules can't be read
+	excluded bool // a rule excludes it, or the rules can't be read
 	joining  bool
 	outdated bool // the index has another version than the one that was here
 }

@@ -112,14 +112,13 @@ func (s *scan) visitEntry(dir, at place, unusable error) error {
 		if _, named := s.scope[at.local]; named {
 			s.ignorable[at.local] = true
 		}
-		s.markExcluded(at.path)
 		return nil
-	case at.unsure && wanted == index.Version{} && (was.ID.IsZero() || was.Excluded): // a backup has files that the index has forgotten
+	case at.unsure && wanted == index.Version{} && was.ID.IsZero(): // a backup has files that the index has forgotten
 		s.holdsBack = true
 		return problems.ErrNoRules
 	case err != nil || unusable != nil:
 		return errors.Join(unusable, err)
-	case osfile.IsLink(at.info) && !was.ID.IsZero() && !was.Excluded:
+	case osfile.IsLink(at.info) && !was.ID.IsZero():
 		return problems.ErrNowALink
 	case at.info.Mode()&fs.ModeSymlink != 0:
 		return problems.ErrLink
@@ -140,12 +139,12 @@ func (s *scan) visitEntry(dir, at place, unusable error) error {
 	if !isDir {
 		return nil
 	}
-	at.whole = at.whole || was.ID != index.Dir || was.Excluded
+	at.whole = at.whole || was.ID != index.Dir
 	return s.walkDir(at)
 }
 
 func (s *scan) mayHaveChanged(at place, was state.LocalFile) bool {
-	if state.NameIfOther(at.path, at.info.Name()) != was.Name || at.info.IsDir() != (was.ID == index.Dir) || was.Excluded {
+	if state.NameIfOther(at.path, at.info.Name()) != was.Name || at.info.IsDir() != (was.ID == index.Dir) {
 		return true
 	}
 	chmod := modes.OnDisk(at.info) != was.DiskMode

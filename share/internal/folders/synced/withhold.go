@@ -8,14 +8,11 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/folders/placing"
-	"github.com/p2pshare/p2pshare/share/internal/folders/synced/state"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
-	"github.com/p2pshare/p2pshare/share/names"
 )
 
-// A device does not upload a file that it excludes, nor its old versions. The scan takes such files out of the catalog; see hidden.go.
+// A device does not upload a file that it excludes, nor its old versions. The scan takes such files out of the catalog; see withdraw.go.
 // Other devices may ask before that scan, so each upload is also checked against the rules.
 
 // uploadRules are the rules of a folder for uploads. They are safe for concurrent use, and keep no directory open.
@@ -92,26 +89,4 @@ func (h *holdings) withholds(at string) bool {
 func (h *holdings) recheckUploads() {
 	h.uploadRules.expire()
 	h.syncer.Publisher.NotifyChange()
-}
-
-// ListWithheld returns the contents that were given up because the only device with them excluded them. This device withholds
-// the first ones, and misses the others.
-func (h Handle) ListWithheld() (own, missed map[names.Path]content.ID) {
-	own = map[names.Path]content.ID{}
-	missed = map[names.Path]content.ID{}
-	seenUntil := h.f.store.getRecord().LostSeen
-	var hidden map[names.Path]bool
-	h.f.store.withLock(func() { hidden = h.f.board.hidden })
-	h.Read(func(s *state.Folder) { // a folder without an index knows of none
-		for p, v := range listUnseenLosses(s, seenUntil) {
-			switch {
-			case !v.Withheld:
-			case s.Here.Get(p).ID == v.Was:
-				own[p] = v.Was
-			case !hidden[p]:
-				missed[p] = v.Was
-			}
-		}
-	})
-	return own, missed
 }

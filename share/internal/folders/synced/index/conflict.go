@@ -21,7 +21,6 @@ import (
 // resolveConflict decides between two versions with different content whose devices did not know of each other. The
 // result is a new change, so that it replaces both on all devices.
 func (x *Index) resolveConflict(p names.Path, winner, loser Version) {
-	replaces := func(a, b Version) bool { return !a.Was.IsZero() && a.Was == b.ID && b.Was != a.ID }
 	if replaces(loser, winner) || (!replaces(winner, loser) && winsConflict(loser, winner)) {
 		winner, loser = loser, winner
 	}
@@ -34,6 +33,18 @@ func (x *Index) resolveConflict(p names.Path, winner, loser Version) {
 	x.enterWinner(p, winner, loser)
 }
 
+// replaces reports whether a is known to come after b. A file that stands in for a withdrawn content comes before that content and
+// its edits, although its Was names it.
+func replaces(a, b Version) bool {
+	standsInFor := func(earlier, later Version) bool {
+		return earlier.IsWithdrawn() && !later.GivenUp && IsFile(later.ID) && (later.ID == earlier.Was || later.Was == earlier.Was)
+	}
+	if standsInFor(a, b) || standsInFor(b, a) {
+		return b.GivenUp
+	}
+	return !a.Was.IsZero() && a.Was == b.ID && b.Was != a.ID
+}
+
 func (x *Index) enterWinner(p names.Path, winner, loser Version) {
 	if IsFile(winner.ID) && IsFile(loser.ID) {
 		winner = mergeModes(winner, loser)
@@ -43,6 +54,7 @@ func (x *Index) enterWinner(p names.Path, winner, loser Version) {
 	}
 	winner.Was = loser.ID
 	winner.GivenUp = false
+	winner.Withheld = false
 	x.Enter(p, winner)
 }
 

@@ -10,8 +10,17 @@ const (
 	surplusFor   = 24 * time.Hour
 )
 
-// ForgetOldDeletions forgets the deletions that have expired.
-func (x *Index) ForgetOldDeletions(now time.Time) {
+// ForgetOldDeletions forgets the deletions that have expired. A withdrawn file also waits until all devices know its stamp, because a
+// device that has the file would otherwise delete it.
+func (x *Index) ForgetOldDeletions(now time.Time, isKnownToAll func(Stamp) bool) {
 	surplus := min(x.FindTimeOfDeletion(deletionsMax), now.Add(-surplusFor).UnixNano())
-	x.ForgetDeletions(max(surplus, now.Add(-deletionsFor).UnixNano()))
+	before := max(surplus, now.Add(-deletionsFor).UnixNano())
+	x.ForgetDeletions(before)
+
+	for p, v := range x.All() {
+		isExpired := v.IsWithdrawn() && v.ID.IsZero() && v.Lacks.IsZero() && v.Time < before
+		if isExpired && isKnownToAll(v.Stamp) {
+			x.forgetVersion(p, v)
+		}
+	}
 }

@@ -18,7 +18,7 @@ func TestDeletionsAreLimitedByAgeAndNumber(t *testing.T) {
 		later time.Duration
 		left  int
 	}{{time.Hour, deletionsMax + 10}, {2 * surplusFor, deletionsMax}, {2 * deletionsFor, 0}} {
-		x.ForgetOldDeletions(now.Add(c.later))
+		x.ForgetOldDeletions(now.Add(c.later), func(Stamp) bool { return true })
 		if x.Len() != c.left || (c.left == deletionsMax && x.Get("9") != (Version{})) {
 			t.Errorf("after %v, %d deletions are left, want the newest %d", c.later, x.Len(), c.left)
 		}

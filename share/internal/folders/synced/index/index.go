@@ -85,6 +85,9 @@ const (
 // IsExecutable reports whether the version is a file that can be run.
 func (v Version) IsExecutable() bool { return IsFile(v.ID) && v.Mode&0o100 != 0 }
 
+// IsWithdrawn reports whether the content Was is given up only because a device excludes it.
+func (v Version) IsWithdrawn() bool { return v.GivenUp && v.Withheld }
+
 // Index has the current version of each path, also of those whose content has not arrived. It is not safe for
 // concurrent use.
 type Index struct {
@@ -220,10 +223,14 @@ func Parent(p names.Path) names.Path {
 func (x *Index) ForgetDeletions(before int64) {
 	for p, v := range x.All() {
 		if v.ID.IsZero() && v.Time < before && v.FindGivenUp().IsZero() {
-			x.Forgot.Add(v.Stamp)
-			x.Put(p, Version{})
+			x.forgetVersion(p, v)
 		}
 	}
+}
+
+func (x *Index) forgetVersion(p names.Path, v Version) {
+	x.Forgot.Add(v.Stamp)
+	x.Put(p, Version{})
 }
 
 // FindTimeOfDeletion returns the time of the n-th newest deletion, or 0 if there are fewer.

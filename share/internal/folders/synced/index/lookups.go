@@ -53,7 +53,7 @@ func (x *Index) updateLookups(p names.Path, was, now Version) {
 		x.updateCopies(p, original, now.ID)
 	}
 	delete(x.givenUp, p)
-	if now.GivenUp || !now.Lacks.IsZero() {
+	if (now.GivenUp && !now.Withheld) || !now.Lacks.IsZero() {
 		x.givenUp[p] = true
 	}
 	if was.ID == Dir && now.ID != Dir {
@@ -137,7 +137,8 @@ func (x *Index) listGroupsBeyond(known Known) iter.Seq2[Stamp, []names.Path] {
 	}
 }
 
-// GivenUp yields the versions that have GivenUp or Lacks set, in no particular order. The caller may change the index meanwhile.
+// GivenUp yields the versions that have GivenUp or Lacks set, in no particular order. It leaves out those that are only
+// withdrawn, which may be very many. The caller may change the index meanwhile.
 func (x *Index) GivenUp() iter.Seq2[names.Path, Version] {
 	return func(yield func(names.Path, Version) bool) {
 		for p := range x.givenUp {

@@ -101,5 +101,5 @@ func TestFreedFilesThatTheirOnlyHolderHasDroppedAreNotElsewhere(t *testing.T) {
 		t.Fatalf("Sync with new patterns = %+v, %v; want no code", s, err)
 	}
 	ann.remove("2025/oslo")
-	bob.awaitStatus("the loss", func(s share.Synced) bool { return s.Nowhere == 1 && s.NowhereSize == 5 && s.Elsewhere == 1 })
+	bob.awaitStatus("the withdrawal", func(s share.Synced) bool { return s.Nowhere == 0 && s.Elsewhere == 1 })
 }

@@ -44,7 +44,7 @@ func TestExcludedFilesAreWithheldUntilTheRuleEnds(t *testing.T) {
 	ann, bob := startWithMissedFiles(t, before, with(missed, twins))
 	ann.exclude("/secret/")
 	bob.start()
-	awaitParts(t, ann, all, bob, with(before, twins))
+	awaitParts(t, ann, all, bob, with(before, tree{"twin": "equal"}))
 	if lost := bob.status().LostPaths; len(lost) > 0 {
 		t.Errorf("bob calls %q lost", lost)
 	}
@@ -53,11 +53,11 @@ func TestExcludedFilesAreWithheldUntilTheRuleEnds(t *testing.T) {
 	if bob.canDownload(ann, "newer") {
 		t.Error("ann uploads an excluded file after a restart")
 	}
-	awaitParts(t, ann, all, bob, with(before, twins))
+	awaitParts(t, ann, all, bob, with(before, tree{"twin": "equal"}))
 	edit := tree{"secret/edited": "the newest"}
 	ann.write(edit)
 	ann.exclude("")
-	awaitFiles(t, with(all, edit), ann, bob)
+	awaitFiles(t, with(with(all, edit), tree{"secret/edited (bob *)": "old"}), ann, bob)
 }
 
 func TestWithheldFilesOutliveChangesOfTheirDirectories(t *testing.T) {
@@ -102,10 +102,10 @@ func TestFreedFileReturnsWhenItsHolderEndsTheRule(t *testing.T) {
 	ann, bob := startPair(t, photos)
 	bob.free("2025", share.ChooseOptions{})
 	ann.exclude("/2025/rome")
-	bob.awaitReconnection(true)
+	bob.awaitStatus("the withdrawal", func(s share.Synced) bool { return s.Elsewhere == 1 && s.Nowhere == 0 && s.Devices[0].Online })
 	r, err := bob.Lib.FetchSynced(t.Context(), bob.path("2025"), share.ChooseOptions{})
 	must(t, err)
-	checkSkipped(t, r, "2025/rome/a=withheld")
+	checkSkipped(t, r, "")
 	ann.exclude("")
 	awaitFiles(t, photos, ann, bob)
 }
@@ -135,7 +135,7 @@ func TestOldVersionsOfExcludedFilesAreWithheld(t *testing.T) {
 	bob.free("secret", share.ChooseOptions{}) // so that he looks for old versions on behalf of others
 	bob.exclude("/secret/")
 	ann.awaitReconnection(true)
-	checkSkipped(t, ann.undo("secret/s", share.UndoOptions{Time: quiet}), "secret/s=withheld")
+	checkSkipped(t, ann.undo("secret/s", share.UndoOptions{Time: quiet}), "secret/s=nobody_has")
 	if ann.canDownload(bob, "private") {
 		t.Error("bob uploads an old version of an excluded file")
 	}
@@ -143,57 +143,4 @@ func TestOldVersionsOfExcludedFilesAreWithheld(t *testing.T) {
 	ann.awaitReconnection(false)
 	checkSkipped(t, ann.undo("secret/s", share.UndoOptions{Time: quiet}), "")
 	ann.awaitText("secret/s", "private")
-}
-
-func TestWithheldFilesStillCount(t *testing.T) {
-	t.Parallel()
-	testset.Long(t, "needs three devices")
-	ann, bob := startPair(t, photos)
-	bob.free("2025", share.ChooseOptions{})
-	ann.exclude("/2025/rome")
-	cat := newDevice(t, "cat", nil)
-	cat.join(ann, share.SyncOptions{})
-	for _, d := range []*device{cat, bob} {
-		d.awaitStatus("the withheld file", func(s share.Synced) bool {
-			return fmt.Sprint(s.WithheldPaths) == "[2025/rome/a]" && s.State == share.FollowCurrent
-		})
-	}
-	ann.settle(time.Time{})
-	for _, c := range []struct {
-		on      *device
-		leaving string
-		want    int64
-	}{{ann, "", 1}, {cat, "ann", 1}, {cat, "bob", 0}, {cat, "", 0}} {
-		if n, err := c.on.Lib.CountSoleFiles(t.Context(), c.on.dir, c.leaving); n != c.want || err != nil {
-			t.Errorf("if %q leaves %s, %d files are at risk (%v), want %d", c.leaving, c.on.dir, n, err, c.want)
-		}
-	}
-	for local, want := range map[string]string{".": "2025/rome/a=withheld", "2025/rome/a": "2025/rome/a=withheld", "2026": ""} {
-		r, err := bob.Lib.FetchSynced(t.Context(), bob.path(local), share.ChooseOptions{})
-		must(t, err)
-		checkSkipped(t, r, want)
-	}
-	ann.exclude("")
-	awaitFiles(t, photos, ann, bob, cat)
-	cat.awaitStatus("an empty list", func(s share.Synced) bool { return s.Withheld == 0 })
-}
-
-func TestFreedFileCountsAfterItsFetchHasFailed(t *testing.T) {
-	t.Parallel()
-	ann, bob := startPair(t, photos)
-	bob.free("2025", share.ChooseOptions{})
-	ann.exclude("/2025/rome")
-	ann.settle(time.Time{})
-	bob.awaitReconnection(true)
-	_, err := bob.Lib.FetchSynced(t.Context(), bob.path("2025"), share.ChooseOptions{})
-	must(t, err)
-	bob.awaitStatus("the withheld file", func(s share.Synced) bool { return s.Withheld == 1 && s.State == share.FollowCurrent })
-	bob.write(tree{"later": "news"})
-	ann.awaitText("later", "news") // so she knows all that bob has entered
-	ann.awaitStatus("that bob keeps all files", func(s share.Synced) bool { return !s.Devices[0].Partial })
-	for on, leaving := range map[*device]string{ann: "", bob: "ann"} {
-		if n, err := on.Lib.CountSoleFiles(t.Context(), on.dir, leaving); n != 1 || err != nil {
-			t.Errorf("if %q leaves %s, %d files are at risk (%v), want 1", leaving, on.dir, n, err)
-		}
-	}
 }

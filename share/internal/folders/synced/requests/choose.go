@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/history"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
@@ -86,13 +85,8 @@ func Fetch(ctx context.Context, h synced.Handle, o ChooseOptions) (report.SyncRe
 	if err := h.CatchUp(ctx); err != nil {
 		return r.result, err
 	}
-	_, missed := h.ListWithheld()
 	err := h.Edit(ctx, func(e synced.Editor) error {
 		top, err := findExisting(e.State, h.Dir, h.Local)
-		skippedAny := r.skipWithheld(missed, top)
-		if err != nil && skippedAny { // the index has no entry for a withheld file
-			return nil
-		}
 		if err != nil {
 			return err
 		}
@@ -102,18 +96,6 @@ func Fetch(ctx context.Context, h synced.Handle, o ChooseOptions) (report.SyncRe
 		err = r.awaitChanges(ctx, o.Detached)
 	}
 	return r.summarize(), err
-}
-
-// skipWithheld reports those of the withheld files that are at or below top.
-func (r *request) skipWithheld(withheld map[names.Path]content.ID, top names.Path) (skippedAny bool) {
-	scope := map[names.Path]bool{top: true}
-	for p := range withheld {
-		if index.IsAtOrBelowAny(p, scope) {
-			r.skipFile(p, errWithheld)
-			skippedAny = true
-		}
-	}
-	return skippedAny
 }
 
 func (r *request) startFetching(e synced.Editor, top names.Path) error {

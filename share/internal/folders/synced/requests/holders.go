@@ -97,7 +97,7 @@ func verifyByDownload(ctx context.Context, h synced.Handle, device peer.ID, file
 			}
 		}
 	})
-	present, _ := askWhichArePresent(ctx, h, device, slices.Collect(maps.Keys(paths)))
+	present := askWhichArePresent(ctx, h, device, slices.Collect(maps.Keys(paths)))
 	verified := synced.Files{}
 	sources := h.Syncer.Engine.NewSourceSet(report.NewMeter(nil, report.PhaseFetching), fetch.SourceOptions{
 		Private:       true,
@@ -118,13 +118,13 @@ func verifyByDownload(ctx context.Context, h synced.Handle, device peer.ID, file
 	return verified
 }
 
-// askWhichArePresent returns the contents that a device can send by its records, and those that it withholds, as far as it answers.
-func askWhichArePresent(ctx context.Context, h synced.Handle, device peer.ID, ids []content.ID) (present, withheld []content.ID) {
+// askWhichArePresent returns the contents that a device can send by its records, as far as it answers.
+func askWhichArePresent(ctx context.Context, h synced.Handle, device peer.ID, ids []content.ID) (present []content.ID) {
 	for batch := range slices.Chunk(ids, messages.AskedMax) {
-		var had, hidden []content.ID
+		var had []content.ID
 		err := messages.ErrBusy
 		for range retry.Attempts(ctx, retry.Plan{Min: time.Second / 4, Max: time.Second, Tries: askTries}) {
-			had, hidden, err = h.AskWhichArePresent(ctx, device, batch)
+			had, err = h.AskWhichArePresent(ctx, device, batch)
 			if !errors.Is(err, messages.ErrBusy) {
 				break
 			}
@@ -133,64 +133,39 @@ func askWhichArePresent(ctx context.Context, h synced.Handle, device peer.ID, id
 			break
 		}
 		present = append(present, had...)
-		withheld = append(withheld, hidden...)
 	}
-	return present, withheld
-}
-
-// SoleFiles are the numbers of files that may be on one device alone.
-type SoleFiles struct {
-	All      int64
-	Withheld int64 // the part of All that the device excludes, so that no other one can fetch it
+	return present
 }
 
 // CountSoleFiles returns how many files the folder may lose with a device, because the others have freed them or never fetched them.
-// That includes the files which it withholds by now. Devices that are offline do not count as having them.
-func CountSoleFiles(ctx context.Context, h synced.Handle, leaving peer.ID) (count SoleFiles, err error) {
+// Devices that are offline do not count as having them.
+func CountSoleFiles(ctx context.Context, h synced.Handle, leaving peer.ID) (count int64, err error) {
 	folder := h.Describe()
 	isSelf := leaving == h.Syncer.Node.ID()
 	staying := slices.DeleteFunc(folder.Devices, func(d report.SyncedDevice) bool { return d.Peer == leaving })
-	if isSelf && len(staying) == 0 { // nobody will miss a file
-		return count, nil
-	}
-	files := map[content.ID]int64{}
-	isWithheld := map[content.ID]bool{}
-	own, withheld := h.ListWithheld()
-	if isSelf {
-		withheld = own
-	}
-	for _, id := range withheld {
-		files[id]++
-		isWithheld[id] = true
-	}
+	othersWantAll := isSelf && !slices.ContainsFunc(staying, func(d report.SyncedDevice) bool { return d.Partial })
 	otherHasAll := slices.ContainsFunc(staying, func(d report.SyncedDevice) bool { return d.Current && keepsAll(d) })
 	thisHasAll := !isSelf && folder.Elsewhere == 0
-	othersWantAll := isSelf && !slices.ContainsFunc(staying, func(d report.SyncedDevice) bool { return d.Partial })
-	if !otherHasAll && !thisHasAll && !othersWantAll {
-		err = h.Read(func(s *state.Folder) {
-			for p, v := range s.All() {
-				if index.IsFile(v.ID) && s.IsAway(p) != isSelf {
-					files[v.ID]++
-				}
-			}
-		})
+	if othersWantAll || otherHasAll || thisHasAll {
+		return 0, nil
 	}
+
+	files := map[content.ID]int64{}
+	err = h.Read(func(s *state.Folder) {
+		for p, v := range s.All() {
+			if index.IsFile(v.ID) && s.IsAway(p) != isSelf {
+				files[v.ID]++
+			}
+		}
+	})
 	for _, d := range listOnline(report.Synced{Devices: staying}) {
-		present, hidden := askWhichArePresent(ctx, h, d.Peer, slices.Collect(maps.Keys(files)))
-		for _, id := range present {
+		for _, id := range askWhichArePresent(ctx, h, d.Peer, slices.Collect(maps.Keys(files))) {
 			delete(files, id)
 		}
-		for _, id := range hidden {
-			if isWithheld[id] { // so another device than the leaving one has it
-				delete(files, id)
-			}
-		}
 	}
-	for id, n := range files {
-		count.All += n
-		if isWithheld[id] {
-			count.Withheld += n
-		}
+
+	for _, n := range files {
+		count += n
 	}
 	return count, errors.Join(err, ctx.Err())
 }

@@ -155,7 +155,7 @@ func (r *request) dropDecided(s *state.Folder, pending map[names.Path]history.Ch
 			return s.Here.Get(p).ID == v.ID || (s.IsAway(p) && doneElsewhere)
 		case c.Describe().IsDir:
 			delete(r.changes, p)
-		case v.GivenUp && v.Withheld:
+		case v.IsWithdrawn():
 			r.skipFile(p, errWithheld)
 		case v.GivenUp:
 			r.skipFile(p, errNobodyHas)

@@ -35,7 +35,8 @@ type Replaced struct {
 	// UnseenSince is the argument of CatchUpSince in Unix nanoseconds; 0: the change was seen when it was made.
 	UnseenSince int64
 
-	returns bool // the path was deleted, and has its last content again
+	returns   bool       // the path was deleted, and has its last content again
+	withdrawn content.ID // the path had nothing, because a device had withdrawn this content
 }
 
 // CatchUpSince says that the changes until end is called may have been made at any moment since a time, which may be zero.
@@ -50,7 +51,11 @@ func (s *Folder) CatchUpSince(t time.Time) (end func()) {
 func (s *Folder) noteVersion(p names.Path, was index.Version) {
 	now := s.Get(p)
 	if s.TracksChanges && now.ID != was.ID && p != FolderEntry {
-		s.replaced = append(s.replaced, Replaced{p, FileOf(was), s.unseenSince, was.ID.IsZero() && was.Was == now.ID})
+		r := Replaced{Path: p, Was: FileOf(was), UnseenSince: s.unseenSince, returns: was.ID.IsZero() && was.Was == now.ID}
+		if was.ID.IsZero() && was.IsWithdrawn() {
+			r.withdrawn = was.Was
+		}
+		s.replaced = append(s.replaced, r)
 	}
 	if s.IsAway(p) {
 		s.countAway(p, was, -1)
@@ -75,5 +80,13 @@ func (s *Folder) SettleChanges() []Replaced {
 	}
 	s.WantsChanges = false
 	s.carried = nil
-	return slices.DeleteFunc(all, func(r Replaced) bool { return r.Was.ID == s.Get(r.Path).ID })
+	return slices.DeleteFunc(all, s.isNoChange)
+}
+
+// isNoChange reports whether a path has its content again, or has only left or entered the index because of a rule. The undo of such
+// an entry would delete a file that nobody has added.
+func (s *Folder) isNoChange(r Replaced) bool {
+	now := s.Get(r.Path)
+	isReclaimed := index.IsFile(now.ID) && now.ID == r.withdrawn
+	return r.Was.ID == now.ID || now.IsWithdrawn() || isReclaimed
 }

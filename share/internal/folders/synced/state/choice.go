@@ -182,11 +182,22 @@ func (s *Folder) hasWantedChild(dir names.Path) bool {
 func (s *Folder) FindDisplacedFiles() map[content.ID]names.Path {
 	displaced := map[content.ID]names.Path{}
 	for p := range s.Differing() {
-		if file := s.Here.Get(p); index.IsFile(file.ID) && s.Get(p).ID != file.ID && !s.IsHidden(p) {
+		if file := s.Here.Get(p); index.IsFile(file.ID) && s.Get(p).ID != file.ID {
 			displaced[file.ID] = p
 		}
 	}
 	return displaced
+}
+
+// ListReclaimable yields the versions whose given-up content may be on this disk.
+func (s *Folder) ListReclaimable() iter.Seq2[names.Path, index.Version] {
+	versions := maps.Collect(s.GivenUp())
+	for p := range s.Differing() {
+		if v := s.Get(p); v.IsWithdrawn() {
+			versions[p] = v
+		}
+	}
+	return maps.All(versions)
 }
 
 // inheritChoices sets the choices for changed entries. A new entry follows its directory, a conflict copy its original, and a moved

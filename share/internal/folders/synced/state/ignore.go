@@ -1,6 +1,7 @@
 package state
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -42,14 +43,19 @@ func (s *Folder) WasEmptied(dir names.Path) bool {
 	return deleted > left
 }
 
-// WasExcluded reports whether p is below a directory that was excluded when this device last looked.
-func (s *Folder) WasExcluded(p names.Path) bool {
-	for dir := index.Parent(p); dir != "."; dir = index.Parent(dir) {
-		if s.Here.Get(dir).Excluded {
-			return true
+// ListMarkedExcluded returns the records at and below the directories with LocalFile.Excluded. The user may have deleted their files
+// to gain space, which must not reach the other devices, even if the rule has ended.
+func (s *Folder) ListMarkedExcluded() []names.Path {
+	marked := map[names.Path]bool{}
+	for dir, was := range s.Here.rare {
+		if was.Excluded {
+			marked[dir] = true
+			for p := range s.Here.Below(dir) {
+				marked[p] = true
+			}
 		}
 	}
-	return false
+	return slices.Sorted(maps.Keys(marked))
 }
 
 // GuardIgnoreFiles is called before the index changes, and its result afterwards. That enters the ignore files on this disk again
@@ -71,9 +77,6 @@ func (s *Folder) GuardIgnoreFiles(restored bool, newVersion func(names.Path) ind
 			v := s.Get(p)
 			dir := s.Get(index.Parent(p))
 			if !index.IsFile(here.ID) || v.ID == here.ID || (dir.ID != index.Dir && index.Parent(p) != ".") {
-				continue
-			}
-			if v.GivenUp && s.IsHidden(p) { // it is reclaimed when its directory is synced again
 				continue
 			}
 			madeAgain := dir.Stamp != was.dir && dir.Was != index.Dir

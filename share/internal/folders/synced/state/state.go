@@ -43,7 +43,7 @@ type LocalFile struct {
 
 	Arrived losses.Arrival `json:"arrived,omitempty"` // only for a file
 
-	Excluded bool    `json:"excluded,omitempty"` // see markExcluded in ../ignore.go
+	Excluded bool    `json:"excluded,omitempty"` // earlier releases mark a directory that a rule excludes
 	Git      GitWork `json:"git,omitzero"`
 }
 
@@ -68,7 +68,6 @@ type Folder struct {
 
 	Files, Size int64 // of the files in here
 	Counted     int64 // number of those that count for the question; see ../question.go
-	hidden      hiddenFiles
 }
 
 // New returns the state of a folder without files, with a new run.
@@ -78,7 +77,6 @@ func New() *Folder {
 	s.Unsaved = pathtree.NewMap[bool](s.Tree())
 	s.differing = pathtree.NewMap[bool](s.Tree())
 	s.selection = selection{choices: pathtree.NewMap[Choice](s.Tree()), UndoneAway: map[names.Path]bool{}}
-	s.hidden.paths = map[names.Path]bool{}
 	s.Changed = s.noteVersion
 	return s
 }
@@ -91,9 +89,6 @@ func (s *Folder) SetLocalFile(p names.Path, now LocalFile) {
 		return
 	}
 	s.countFile(p, was, -1)
-	if !index.IsFile(now.ID) {
-		delete(s.hidden.paths, p)
-	}
 	s.countFile(p, now, 1)
 	if was.Name != "" {
 		delete(s.Renamed, index.JoinPath(index.Parent(p), names.Normalize(was.Name)))
@@ -124,10 +119,6 @@ func (s *Folder) countFile(p names.Path, f LocalFile, sign int64) {
 	if index.IsFile(f.ID) {
 		s.Files += sign
 		s.Size += sign * f.Identity.Size
-	}
-	if s.IsHidden(p) {
-		s.hidden.files += sign
-		s.hidden.size += sign * f.Identity.Size
 	}
 	if CountsAsLossIfGone(p, f) {
 		s.Counted += sign
