@@ -71,6 +71,8 @@ type Synced struct {
 
 	Devices []SyncedDevice `json:"devices"`           // the other devices, sorted by name
 	Exclude []string       `json:"exclude,omitempty"` // patterns of the files that this device leaves out
+	// patterns for the new paths of the subfolders that exclude has named, after a folder above them was renamed
+	ExcludeMoved []string `json:"exclude_moved,omitempty"`
 	// number of rules from Syncthing's files .stignore that apply on this device
 	StignoreRules int `json:"stignore_rules,omitempty"`
 	// another program that also syncs the folder, such as Dropbox; left out: none was found

@@ -307,7 +307,7 @@ func syncSetupLines(d *control.SyncedDir) (lines []string) {
 // ownRulesLines returns the indented lines about the files that only this device leaves out.
 func ownRulesLines(d *control.SyncedDir) (lines []string) {
 	if len(d.Exclude) > 0 {
-		lines = append(lines, "    excluded here: "+share.Escape(strings.Join(d.Exclude, ", ")))
+		lines = append(lines, "    excluded here: "+share.Escape(strings.Join(slices.Concat(d.Exclude, d.ExcludeMoved), ", ")))
 	}
 	if d.StignoreRules > 0 {
 		lines = append(lines, "    excluded here by Syncthing's .stignore: "+human.Plural(d.StignoreRules, "rule"))

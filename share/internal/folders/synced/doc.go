@@ -41,7 +41,7 @@
 //	old.go, missing.go       finds wanted content among the old versions, and gives up what no device has
 //	rot.go                   repairs the files that a disk has damaged
 //	names.go                 chooses the names that entries get on this disk
-//	ignore.go                which files stay on this device; with exclude.go, stignore.go, included.go and rewritten.go
+//	ignore.go                which files stay on this device; with exclude.go, named.go, stignore.go, included.go and rewritten.go
 //	git.go                   tells a person's work in a repository from git's housekeeping
 //	inuse.go, mounts.go      which files must wait for a program, or are on another disk
 //	exchange.go, addrs.go    the other devices, and where each was last reached

@@ -31,24 +31,25 @@ func checkStignores(dir string, mayJoin bool) error {
 // changePatterns replaces the patterns of this device, unless exclude is empty. The pattern "" stands for none. The loop is
 // stopped meanwhile, so that no step sees both lists. The caller holds Syncer.editing.
 func (f *folder) changePatterns(exclude []string) error {
-	former := f.store.getRecord().Exclude
+	former := f.store.getRecord()
 	texts := excludes.WithoutEmpty(exclude)
-	if len(exclude) == 0 || slices.Equal(texts, former) {
+	if len(exclude) == 0 || slices.Equal(texts, former.Exclude) {
 		return nil
 	}
-	patterns, err := excludes.ParsePatterns(texts)
-	if err != nil {
+	if _, err := excludes.ParsePatterns(texts); err != nil {
 		return newRefusal("sync.bad_pattern", "exclude %v", err)
 	}
+
 	if len(texts) == len(exclude) {
-		if local := excludes.FindExposedFile(f.dir, f.syncer.System, former, texts); local != "" {
+		if local := excludes.FindExposedFile(f.dir, f.syncer.System, former.ListPatterns(), f.findNamedDirs(texts).AddTo(texts)); local != "" {
 			return newRefusal("sync.other_patterns", "these patterns replace the earlier ones, so %s would be synced: repeat the earlier ones, or add --exclude '' to end them",
 				names.Escape(f.makeAbsolute(local)))
 		}
 	}
+
 	defer f.pauseLoop()()
 	defer f.holdings.recheckUploads()
-	return f.store.savePatterns(texts, patterns)
+	return f.store.savePatterns(texts, f.findNamedDirs(texts))
 }
 
 // pauseLoop ends the goroutines of the folder, and returns a function that starts them again.

@@ -34,7 +34,12 @@ type localDisk struct {
 
 // newRules returns all rules that apply on this device. Only the loop calls it.
 func (ld *localDisk) newRules(root *os.Root, problem func(report.Problem)) *disk.Rules {
-	rules := disk.NewRules(root, ld.system, ld.store.exclude, problem)
+	return ld.newRulesWith(root, ld.store.exclude, problem)
+}
+
+// newRulesWith is newRules with other patterns than those of this device.
+func (ld *localDisk) newRulesWith(root *os.Root, patterns []disk.Pattern, problem func(report.Problem)) *disk.Rules {
+	rules := disk.NewRules(root, ld.system, patterns, problem)
 	rules.Original = findOriginal
 	rules.Names = &ld.dirNames
 	rules.Foreign = ld.loadStignores

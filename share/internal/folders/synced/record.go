@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/state"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
@@ -78,17 +79,34 @@ func (st *store) handOverRecord() {
 }
 
 // savePatterns replaces the patterns of this device. After an error, the former ones stay.
-func (st *store) savePatterns(texts []string, patterns []disk.Pattern) error {
+func (st *store) savePatterns(texts []string, named excludes.NamedDirs) error {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	former := st.record.Exclude
-	st.record.Exclude = texts
-	if err := st.saveRecord(); err != nil {
-		st.record.Exclude = former
-		return err
+
+	former := st.record
+	st.notePatterns(texts, named)
+	err := st.saveRecord()
+	if err != nil {
+		st.notePatterns(former.Exclude, former.NamedDirs)
 	}
-	st.exclude = patterns
-	return nil
+	return err
+}
+
+// saveNamedDirs stores where the directories are that the patterns have named. That applies also after an error.
+func (st *store) saveNamedDirs(named excludes.NamedDirs) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if !maps.Equal(named, st.record.NamedDirs) {
+		st.notePatterns(st.record.Exclude, named)
+		st.saveRecord()
+	}
+}
+
+// notePatterns applies valid patterns. The caller holds mu.
+func (st *store) notePatterns(texts []string, named excludes.NamedDirs) {
+	st.record.Exclude = texts
+	st.record.NamedDirs = named
+	st.exclude, _ = excludes.ParsePatterns(st.record.ListPatterns())
 }
 
 // saveStignore stores the lines of the .stignore in the directory at, and what is known about the files that it includes.

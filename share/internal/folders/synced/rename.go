@@ -20,6 +20,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // The index has no renames. A directory counts as renamed if it is gone, and most of its files are in one new directory. It is
@@ -175,9 +176,11 @@ func (u *update) renameDir(ctx context.Context, m move, entries []names.Path) (r
 	if _, err := u.Root.Lstat(to); err == nil && own != u.nameKey(index.Parent(m.to), path.Base(to)) {
 		return false
 	}
-	if !u.staysExcluded(from, to) || disk.Rename(u.Root, from, to) != nil {
+	named := u.store.getRecord().NamedDirs.AfterRename(from, to)
+	if !u.staysExcluded(from, to, named) || disk.Rename(u.Root, from, to) != nil {
 		return false
 	}
+	u.store.saveNamedDirs(named)
 	u.MarkChanged(path.Dir(from))
 	u.MarkChanged(path.Dir(to))
 	u.moveRecords(m, entries)
@@ -223,11 +226,12 @@ func (u *update) getsOtherRules(m move, p names.Path) bool {
 
 // staysExcluded reports whether all that is excluded below the directory from would be excluded below to as well. A rule may name
 // the old path, and only a person ends a rule. The result is also false if something in it is in use, or must not move.
-func (u *update) staysExcluded(from, to string) bool {
+func (u *update) staysExcluded(from, to string, named excludes.NamedDirs) bool {
 	if disk.IsWithin(u.syncer.Dir, u.makeAbsolute(from)) {
 		return false
 	}
-	after := u.rules.AfterRename(from, to)
+	patterns, _ := excludes.ParsePatterns(named.AddTo(u.store.getRecord().Exclude)) // they were parsed before
+	after := u.disk.newRulesWith(u.Root, patterns, func(report.Problem) {}).AfterRename(from, to)
 	return fs.WalkDir(u.Root.FS(), from, func(local string, d fs.DirEntry, err error) error {
 		if err != nil || problems.HasCause(u.unread.problems[local], problems.ErrOtherDisk, problems.ErrSubvolume, problems.ErrUnmounted, problems.ErrInHome) {
 			return errLater

@@ -80,6 +80,7 @@ type scan struct {
 	surplus []surplusFile
 	stale   []string // the files that only the catalog had before this scan, if that was not verified
 
+	named     namedDirsOfScan
 	rootInfo  fs.FileInfo
 	wasHeld   map[string]bool // the paths of the scope that had a problem before
 	ignorable map[string]bool // the paths of the scope that are excluded
@@ -193,6 +194,7 @@ func (sn *scanner) newScan(ctx context.Context, root *os.Root) *scan {
 	for p := range sn.guard.losses.Asked { // they may be back under other names
 		addToScope(s.scope, sn.store.state.FindLocalPath(p))
 	}
+	s.named = namedDirsOfScan{known: sn.store.getRecord().NamedDirs, found: excludes.NamedDirs{}}
 	s.rules = sn.disk.newRules(root, func(p report.Problem) { sn.unread.problems[p.Path] = p })
 	for local := range s.scope {
 		if excludes.IsIgnoreFile(local) {
@@ -249,6 +251,7 @@ func (s *scan) findChanges(whole bool) error {
 	if err != nil {
 		return err
 	}
+	s.storeNamedDirs()
 	s.guard.detectRestoredBackup(s.rewrites, s.joining)
 	if err := s.forgetExcluded(); err != nil {
 		return err

@@ -149,6 +149,7 @@ func (f *folder) describeFolder() report.Synced {
 	s.Dir = f.dir
 	s.Name = f.store.record.Name
 	s.Exclude = f.store.record.Exclude
+	s.ExcludeMoved = slices.DeleteFunc(f.store.record.ListPatterns(), func(pattern string) bool { return slices.Contains(s.Exclude, pattern) })
 	s.AlsoSyncedBy = f.store.record.AlsoSyncedBy
 	s.Files = f.store.record.Files
 	s.Size = f.store.record.Size

@@ -100,7 +100,7 @@ func Open(c Config) (*Syncer, error) {
 
 func (s *Syncer) newFolder(id string, r state.Record) (*folder, error) {
 	m, err := members.Set{FolderID: id}.AddChanges(r.Members...)
-	exclude, badPattern := excludes.ParsePatterns(r.Exclude)
+	exclude, badPattern := excludes.ParsePatterns(r.ListPatterns())
 	if err := errors.Join(err, badPattern); err != nil {
 		return nil, err
 	}

@@ -104,6 +104,12 @@ func (s *scan) readAhead(dir place, in *os.Root, next []string) {
 func (s *scan) visitEntry(dir, at place, unusable error) error {
 	isDir := at.info != nil && at.info.IsDir()
 	excluded, err := s.rules.Excludes(at.local, isDir)
+	if isDir && s.recognizeNamedDir(dir, at) {
+		excluded = true
+	} else if isDir && excluded {
+		s.noteExcludedDir(dir, at)
+	}
+
 	was := s.state.Here.Get(at.path)
 	wanted := s.state.Get(at.path)
 	switch {

@@ -7,6 +7,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -64,6 +65,9 @@ func (r Record) CountStignoreRules() (n int) {
 	return n
 }
 
+// ListPatterns returns the patterns that apply on this device.
+func (r Record) ListPatterns() []string { return r.NamedDirs.AddTo(r.Exclude) }
+
 // HasOwnRules reports whether this device leaves files out by rules that the others do not have.
 func (r Record) HasOwnRules() bool { return len(r.Exclude)+r.CountStignoreRules() > 0 }
 
@@ -79,6 +83,8 @@ type Record struct {
 	AlsoSyncedBy string             `json:"also_synced_by,omitempty"`
 	Members      []node.Envelope    `json:"members"`
 	Contacts     map[string]Contact `json:"contacts,omitempty"` // by peer ID
+	// NamedDirs has the directories that the patterns in Exclude have named; see ../named.go.
+	NamedDirs excludes.NamedDirs `json:"named_dirs,omitempty"`
 	// Stignores has the patterns of Syncthing's ignore files, by the local paths of their directories.
 	Stignores map[string][]string `json:"stignores,omitempty"`
 	// Includes has an entry for each of those files that includes others.
