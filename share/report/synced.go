@@ -59,6 +59,9 @@ type Synced struct {
 	Withheld int64 `json:"withheld,omitempty"`
 	// the first 20 of those, as paths in the folder
 	WithheldPaths []names.Path `json:"withheld_paths,omitempty"`
+	// the last loss of most files that this device has sent to the others without a question; it is listed for a day, until its undo,
+	// the answer dismiss, or a restart
+	UnaskedLoss UnaskedLoss `json:"unasked_loss,omitzero"`
 	// total size of the old versions in bytes, including the kept files
 	OldSize int64 `json:"old_size,omitempty"`
 	// when .p2pshare-old was found deleted, with the old versions in it; the answer dismiss clears this
@@ -88,6 +91,12 @@ type Synced struct {
 
 	Problems     []Problem `json:"problems"`                // the first files that are not synced, sorted by path
 	ProblemCount int64     `json:"problem_count,omitempty"` // number of all such files
+}
+
+// UnaskedLoss is a loss of most files of a synced folder that has needed no question, because the user has accepted one before.
+type UnaskedLoss struct {
+	Files int64 `json:"files"` // number of files that were deleted, emptied or replaced by older ones
+	Step  int64 `json:"step"`  // number of its step in the history, for an undo
 }
 
 // DoubleRename is a file or directory of a synced folder that two devices have renamed differently.

@@ -27,6 +27,7 @@ type notedFolder struct {
 	blockedSince       time.Time // zero: it has not waited since it was last up to date
 	cause              string    // the keys of the last problem that was printed
 	copies, kept, lost int64
+	lossStep           int64 // of the last unasked loss that was printed
 }
 
 // PrintNews prints what has changed since the last call. It reports whether a note may become due without another change.
@@ -38,6 +39,7 @@ func (n *Notes) PrintNews(folders []share.Synced, now time.Time) (pending bool) 
 		noted := before[f.Dir]
 		pending = n.printState(d, &noted, now) || pending
 		n.printFileCounts(d, &noted)
+		n.printUnaskedLoss(d, &noted)
 		n.folders[f.Dir] = noted
 	}
 	return pending
@@ -82,4 +84,11 @@ func (n *Notes) printFileCounts(d *control.SyncedDir, noted *notedFolder) {
 	noted.copies = d.Copies
 	noted.kept = d.Kept
 	noted.lost = d.Lost
+}
+
+func (n *Notes) printUnaskedLoss(d *control.SyncedDir, noted *notedFolder) {
+	if d.UnaskedLoss.Files > 0 && d.UnaskedLoss.Step != noted.lossStep {
+		noted.lossStep = d.UnaskedLoss.Step
+		n.con.PrintNote("%s: %s", n.con.TildePath(d.Dir), unaskedLossText(d, n.con.FolderArgument(d.Dir)))
+	}
 }

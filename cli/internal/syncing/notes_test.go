@@ -16,6 +16,9 @@ func TestDaemonNotesEachProblemOfAFolderOnce(t *testing.T) {
 	current := share.Synced{Dir: "work", State: share.FollowCurrent}
 	updating := share.Synced{Dir: "work", State: share.FollowUpdating}
 	kept := share.Synced{Dir: "work", State: share.FollowCurrent, Kept: 2}
+	emptied := current
+	emptied.UnaskedLoss.Files = 43
+	emptied.UnaskedLoss.Step = 7
 	for i, step := range []struct {
 		folder  share.Synced
 		want    string // a part of the note; empty: there is none
@@ -26,6 +29,7 @@ func TestDaemonNotesEachProblemOfAFolderOnce(t *testing.T) {
 		{current, "work is up to date again", false},
 		{blockedFolder(share.FollowAsking, "sync.restored", "why"), "makes the other devices like the backup", false},
 		{kept, "kept files, which may be the only copies: 2", false}, {kept, "", false},
+		{emptied, "43 files deleted or overwritten here, and so on all devices; to undo that: p2pshare sync --undo 7 ", false}, {emptied, "", false},
 	} {
 		printed.Reset()
 		now = now.Add(briefWait)

@@ -229,6 +229,9 @@ func attentionLines(con *console.Console, d *control.SyncedDir) []string {
 	}
 	lines = append(lines, human.FileListLines("not synced", "not synced", problems, d.ProblemCount)...)
 	lines = append(lines, gapLines(d)...)
+	if d.UnaskedLoss.Files > 0 {
+		lines = append(lines, unaskedLossText(d, dir))
+	}
 	if d.Kept > 0 {
 		lines = append(append(lines, human.FileListLines("kept", "kept", d.KeptPaths, d.Kept)...), "do: "+control.KeptRemedy)
 	}
@@ -251,6 +254,12 @@ func attentionLines(con *console.Console, d *control.SyncedDir) []string {
 		lines[i] = "    " + lines[i]
 	}
 	return lines
+}
+
+// unaskedLossText names a loss of most files with its undo. dir stands for the folder in the command.
+func unaskedLossText(d *control.SyncedDir, dir string) string {
+	loss := d.UnaskedLoss
+	return fmt.Sprintf("%s deleted or overwritten here, and so on all devices; to undo that: p2pshare sync --undo %d %s", human.Plural(int(loss.Files), "file"), loss.Step, dir)
 }
 
 // gapLines names the files that no other device takes, and the devices that could not be checked.

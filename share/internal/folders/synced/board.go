@@ -32,6 +32,7 @@ type board struct {
 	working   bool                // an update runs, or files are read or downloaded; not only a deletion waits
 	reads     bool                // files are read beside the loop, so this device does not know yet what it has
 	lostAt    int64               // the time of the newest version that was given up
+	unasked   unaskedLoss
 }
 
 // noteStart is called when the loop begins, with the tree that gets its notifications.
@@ -240,5 +241,6 @@ func (b *board) forgetLost() error {
 	defer b.store.mu.Unlock()
 	b.status.Lost = 0
 	b.status.LostPaths = nil
+	b.unasked = unaskedLoss{}
 	return b.store.saveLossesSeen(b.lostAt)
 }

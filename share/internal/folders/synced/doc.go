@@ -32,6 +32,7 @@
 //	hidden.go                keeps excluded entries off the screens
 //	readings.go              hashes large files beside the loop
 //	doubts.go, backup.go     which changes are doubtful, and the user's answers; restored backups
+//	unasked.go               names a loss of most files that has needed no question
 //	jobs.go, progress.go     the running downloads
 //	backlog.go               limits the time and memory that a large number of missing files takes
 //	modes.go, times.go       permissions and times, in both directions

@@ -74,7 +74,7 @@ func (s *scan) enterChanges(whole bool) error {
 	if s.state.Unsaved.Len() > 0 || s.guard.answering != "" {
 		s.schedule.applyNow()
 	}
-	if err := s.store.saveState(s.root); err != nil {
+	if err := s.saveEntered(); err != nil {
 		return err
 	}
 	s.guard.forgetEnteredAnswers(s.isLeftForLater)

@@ -39,6 +39,9 @@ type vanishings struct {
 	emptied map[names.Path]bool      // since losses.MostAt, and entered
 	settled losses.Doubts            // in a working folder: the settled files among the doubts of the last scan
 
+	unasked        doubts       // those of the last scan, if they take most files and need no question
+	unaskedEntered []names.Path // those of them that it has entered
+
 	losses     losses.Guard // has the files of the open question
 	before, of int64        // for its text: the losses that were entered before it, and the number of files that these have left
 	ofBackup   bool
@@ -103,7 +106,12 @@ func (lg *lossGuard) reviewScan(root *os.Root, facts scanFacts) error {
 	l := lg.weighLoss(facts)
 	l.lacksJournal = lacksJournal
 	l.askedBeforeRestart = askedBeforeRestart
-	if verdict := judgeLoss(l); verdict != lossIsOrdinary {
+	verdict := judgeLoss(l)
+	lg.unasked = nil
+	if verdict == lossIsOrdinary && l.measure().IsOfMost() {
+		lg.unasked = facts.doubts
+	}
+	if verdict != lossIsOrdinary {
 		if !facts.whole { // more may have vanished, which the answer must cover as well
 			return errInterrupted
 		}
@@ -309,6 +317,16 @@ func (lg *lossGuard) noteEntered(p names.Path) {
 	if lg.settled[p] && !lg.isAnswered(p) {
 		lg.losses.NoteSettledLoss(time.Now())
 	}
+	if lg.unasked[p] && !lg.isAnswered(p) {
+		lg.unaskedEntered = append(lg.unaskedEntered, p)
+	}
+}
+
+// takeUnaskedLoss returns the files that the last scan has entered as part of a loss of most files, without a question.
+func (lg *lossGuard) takeUnaskedLoss() []names.Path {
+	lost := lg.unaskedEntered
+	lg.unaskedEntered = nil
+	return lost
 }
 
 // noteEmptied records that a scan has entered the loss of all bytes of a file.

@@ -170,6 +170,7 @@ func (f *folder) describeFolder() report.Synced {
 		copies := slices.DeleteFunc(f.store.state.Copies(), f.board.isHidden)
 		s.Files = f.store.state.Files
 		s.Size = f.store.state.Size
+		s.UnaskedLoss = f.board.describeUnaskedLoss()
 		s.Copies = int64(len(copies))
 		s.CopyPaths = copies[:min(len(copies), pathsShown)]
 	}
