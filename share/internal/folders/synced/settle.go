@@ -75,12 +75,19 @@ func (st *settlement) run(ctx context.Context) (s report.Synced, err error) {
 	if err := st.meetDevices(ctx); err != nil {
 		return s, err
 	}
-	held, err := st.applyAndScan(ctx, st.collectStamps())
+	stamps := st.collectStamps()
+	held, err := st.scanAfterRules(ctx, stamps)
 	if err != nil {
 		return s, err
 	}
+	stamps.AddAll(st.cloneKnown())
+
 	st.askAllToScan(ctx)
-	applied, err := st.applyChanges(ctx, st.collectStamps())
+	for _, r := range st.replies {
+		stamps.AddAll(r.known)
+	}
+
+	applied, err := st.applyChanges(ctx, stamps, listUnsaved)
 	if err != nil {
 		return s, err
 	}
@@ -92,9 +99,10 @@ func (st *settlement) run(ctx context.Context) (s report.Synced, err error) {
 	return s, ctx.Err()
 }
 
-// applyAndScan applies the changes of other devices before it enters its own, which may wait for an ignore file among those.
-func (f *folder) applyAndScan(ctx context.Context, stamps index.Known) (held *report.Problems, err error) {
-	if _, err := f.applyChanges(ctx, stamps); err != nil {
+// scanAfterRules enters the changes of this device. They may wait for an ignore file among those with these stamps, so it applies
+// those files first. It does not wait for other files, because the scan would find all that is changed meanwhile.
+func (f *folder) scanAfterRules(ctx context.Context, stamps index.Known) (held *report.Problems, err error) {
+	if _, err := f.applyChanges(ctx, stamps, listUnsavedRules); err != nil {
 		return held, err
 	}
 	return f.enterPresentChanges(ctx)
@@ -160,10 +168,9 @@ func (st *settlement) collectStamps() index.Known {
 	st.store.mu.Lock()
 	defer st.store.mu.Unlock()
 	all := index.Known{}
-	for p, d := range st.exchange.devices {
+	for _, d := range st.exchange.devices {
 		if d.online {
-			all.Add(d.known.Beyond(all)...)
-			all.Add(st.replies[p].known.Beyond(all)...)
+			all.AddAll(d.known)
 		}
 	}
 	return all
@@ -361,15 +368,20 @@ func (x *exchange) settleForDevice(ctx context.Context, p peer.ID, request messa
 	if err := f.awaitDevices(ctx, isOnline); err != nil { // files are only downloaded from devices that are online
 		return err
 	}
+
+	stamps := index.Known{}
+	stamps.AddAll(request.IndexNews.Known)
 	held := new(report.Problems)
 	if request.Op == messages.OpSettle {
 		x.noteScanOf(p)
-		held, err = f.applyAndScan(ctx, request.IndexNews.Known)
+		held, err = f.scanAfterRules(ctx, stamps)
 		if err != nil {
 			return err
 		}
+		stamps.AddAll(f.cloneKnown())
 	}
-	applied, err := f.applyChanges(ctx, request.IndexNews.Known)
+
+	applied, err := f.applyChanges(ctx, stamps, listUnsaved)
 	s := f.describeSettled(held, applied)
 	answer.IndexNews.Known = applied.known
 	answer.Waits = s.Held > 0

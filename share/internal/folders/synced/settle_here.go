@@ -6,10 +6,12 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/problems"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -139,8 +141,8 @@ type application struct {
 	reason  error       // why they are not
 }
 
-// applyChanges waits until the index has these stamps, and then until the disk has the changes that the index has at that moment.
-func (f *folder) applyChanges(ctx context.Context, stamps index.Known) (result application, err error) {
+// applyChanges waits until the index has these stamps, and then until the disk has the changes that list returns for them.
+func (f *folder) applyChanges(ctx context.Context, stamps index.Known, list func(*update, index.Known) []names.Path) (result application, err error) {
 	began := time.Now()
 	err = f.awaitLoop(ctx, func(l *loop) bool {
 		mayArrive := time.Since(began) < restMax && len(f.exchange.listOnline()) > 0
@@ -150,11 +152,11 @@ func (f *folder) applyChanges(ctx context.Context, stamps index.Known) (result a
 		return result, err
 	}
 	var unsaved *unsavedChanges
-	result = application{known: f.cloneKnown(), reason: errUpdateFailed}
+	result = application{known: stamps.Intersect(f.cloneKnown()), reason: errUpdateFailed}
 	err = f.awaitLoop(ctx, func(l *loop) bool {
 		if unsaved == nil {
-			result.known = maps.Clone(l.store.state.Known)
-			unsaved = listUnsaved(l)
+			result.known = stamps.Intersect(l.store.state.Known)
+			unsaved = newUnsavedChanges(l, stamps, list)
 		}
 		return unsaved == nil || unsaved.conclude(l, &result)
 	})
@@ -176,8 +178,8 @@ type unsavedEntry struct {
 	had  content.ID // on the disk
 }
 
-// listUnsaved returns nil if the folder can't be opened, which the next update reports.
-func listUnsaved(l *loop) *unsavedChanges {
+// newUnsavedChanges returns nil if the folder can't be opened, which the next update reports.
+func newUnsavedChanges(l *loop, stamps index.Known, list func(*update, index.Known) []names.Path) *unsavedChanges {
 	root, err := os.OpenRoot(l.dir)
 	if err != nil {
 		return nil
@@ -185,11 +187,33 @@ func listUnsaved(l *loop) *unsavedChanges {
 	defer root.Close()
 	u := l.updater.newUpdate(root)
 	c := new(unsavedChanges)
-	gone, wanted := u.findDifferences()
-	for _, p := range slices.AppendSeq(append(wanted, gone...), maps.Keys(u.unjudged)) {
+	for _, p := range list(u, stamps) {
 		c.entries = append(c.entries, unsavedEntry{p, u.state.Here.Get(p).ID})
 	}
 	return c
+}
+
+// listUnsaved returns the paths at which the disk lacks a change with one of these stamps. A later version may have replaced or moved
+// such a change, so it only leaves out the entries that were added later.
+func listUnsaved(u *update, stamps index.Known) []names.Path {
+	renamedTo := sync.OnceValue(u.state.CollectNewPaths)
+	wasAddedLater := func(p names.Path) bool {
+		v := u.state.Get(p)
+		isNew := v.Was.IsZero() && u.state.Here.Get(p).ID.IsZero() && index.FindOriginal(p) == p
+		return isNew && !stamps.Has(v.Stamp) && !renamedTo()[p]
+	}
+
+	gone, wanted := u.findDifferences()
+	return slices.DeleteFunc(slices.AppendSeq(append(wanted, gone...), maps.Keys(u.unjudged)), wasAddedLater)
+}
+
+// listUnsavedRules returns those of listUnsaved that may decide which files this device sends.
+func listUnsavedRules(u *update, stamps index.Known) []names.Path {
+	paths := listUnsaved(u, stamps)
+	if len(u.unjudged) > 0 { // any of them may be the file that a .stignore includes
+		return paths
+	}
+	return slices.DeleteFunc(paths, func(p names.Path) bool { return !excludes.IsIgnoreFile(p) })
 }
 
 // conclude reports whether the wait is over. If so, it adds the changes that are left to result.

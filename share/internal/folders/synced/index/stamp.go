@@ -49,6 +49,20 @@ func (k Known) Add(stamps ...Stamp) {
 	}
 }
 
+// AddAll adds the stamps of other.
+func (k Known) AddAll(other Known) { k.Add(other.Beyond(k)...) }
+
+// Intersect returns the stamps that both sets contain.
+func (k Known) Intersect(other Known) Known {
+	both := Known{}
+	for run, number := range k {
+		if shared := min(number, other[run]); shared > 0 {
+			both[run] = shared
+		}
+	}
+	return both
+}
+
 // Beyond returns the highest stamp of each run in which k has more than other, in no particular order.
 func (k Known) Beyond(other Known) (more []Stamp) {
 	for run, number := range k {

@@ -77,7 +77,7 @@ func TestHistories(t *testing.T) {
 	changes := openNotifier(t)
 	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			start := time.Now().Truncate(24 * time.Hour).Add(36 * time.Hour) // after all real ctimes
+			start := chooseStart()
 			synctest.Test(t, func(t *testing.T) {
 				time.Sleep(time.Until(start))
 				tellHistory(t, seed, changes, happened)
@@ -86,6 +86,9 @@ func TestHistories(t *testing.T) {
 	}
 	t.Log(happened)
 }
+
+// chooseStart returns a time for the virtual clock that is after all real ctimes.
+func chooseStart() time.Time { return time.Now().Truncate(24 * time.Hour).Add(36 * time.Hour) }
 
 // rareSeeds have shown faults that the first few hundred do not.
 var rareSeeds = []uint64{
