@@ -57,6 +57,8 @@ type Simulated interface {
 	// SkipToNow is called while the device is off. Its old versions become as old as if its daemon had run until now.
 	SkipToNow()
 	Verify() share.Verified
+	// Exclude replaces the patterns of the device by one, or by none if that is empty.
+	Exclude(pattern string)
 
 	// Publish shares the folder, and watches it.
 	Publish()

@@ -12,6 +12,7 @@
 //	tight_linux.go, kill_linux.go    RunTightDisks; RunKillInUpdate
 //	undo_linux.go                    the undos of RunTightDisks
 //	mishaps_linux.go                 RunMishaps
+//	rules_linux.go                   RunRules and its checks
 //	follow*_linux.go                 RunFollow and its checks
 //	damage_linux.go, apart_linux.go  rotten and shortened files; devices that can't reach each other
 //	wanted_linux.go                  what a person would want back; the check before each step that destroys a file

@@ -154,6 +154,12 @@ func (d *device) Verify() (v share.Verified) {
 	return v
 }
 
+func (d *device) Exclude(pattern string) {
+	defer d.pause(0)
+	_, err := d.library.Sync(d.t.Context(), d.Folder, share.SyncOptions{Exclude: []string{"", pattern}, NoCodeForPatterns: true, Detached: true})
+	d.must(err)
+}
+
 func (d *device) Unmount() (mount func()) {
 	d.must(errors.Join(os.Rename(d.Disk, d.Disk+"-away"), os.Mkdir(d.Disk, 0o755)))
 	return func() { d.must(unix.Rename(d.Disk+"-away", d.Disk)) }

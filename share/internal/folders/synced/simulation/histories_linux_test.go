@@ -45,6 +45,7 @@ var (
 	mishaps     = kind{"mishaps", (*synclab.World).RunMishaps, 1, 3}
 	follow      = kind{"follow", (*synclab.World).RunFollow, 1, 5}
 	routines    = kind{"routines", (*synclab.World).RunRoutine, 1, 4}
+	lateRules   = kind{"late rules", (*synclab.World).RunRules, 4, 4}
 )
 
 // kinds are chosen by the remainder of the seed.
@@ -52,7 +53,7 @@ var kinds = [16]kind{
 	faults, tightDisks, kills, follow,
 	faults, routines, mishaps, requests,
 	faults, tightDisks, mishaps, follow,
-	faultsApart, tightDisks, mishaps, follow,
+	faultsApart, tightDisks, lateRules, follow,
 }
 
 func TestMain(m *testing.M) {
