@@ -103,5 +103,6 @@ func TestRuleOfAnEarlierReleaseEndsDuringTheUpgrade(t *testing.T) {
 
 	ann.start()
 	bob.start()
+	must(t, bob.Node.Connect(t.Context(), ann.AddrInfo())) // both have new ports
 	awaitFiles(t, with(before, tree{"diary": "withheld"}), ann, bob)
 }
