@@ -16,6 +16,7 @@ import (
 //	Router     the hardware address of its router; empty if that is unknown, or does not tell this network from others
 //	Subnets    its ranges of addresses, at least one; those of IPv4 come first
 //	IsDirect   it is a cable between computers, or the bridge of the container in which this process runs
+//	IsBridge   it is the bridge of that container
 //	IsSilent   its router does not answer
 //	IsPending  it has been without an answer from a router only for a moment, so it may be any network
 type LocalNetwork = localnet.Network

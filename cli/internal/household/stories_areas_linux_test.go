@@ -51,7 +51,7 @@ func TestAreaDoesNotGrowWhenAnotherRouterGoesOff(t *testing.T) {
 
 func TestAreaIncludesACableBetweenLaptops(t *testing.T) {
 	tellStory(t, func(w *world) {
-		ann := w.addSharer("--lan-only")
+		ann := w.addSharer("")
 		bob := w.addDevice("bob", w.home)
 		w.carryTo(&place{"a cable", w.internet.AddCable("169.254.0.0/16")}, ann, bob)
 		w.expect(bob, exitDone, "get a.txt")

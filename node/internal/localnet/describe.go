@@ -32,7 +32,8 @@ func (sys system) describeNetwork(i netaddr.Interface) (Network, bool) {
 	}
 	hardware := sys.routers[at].hardware
 	n.IsSilent = hardware == nil
-	n.IsDirect = isMadeUp(hardware) && slices.Contains(sys.uplinks, i.Name)
+	n.IsBridge = isMadeUp(hardware) && slices.Contains(sys.uplinks, i.Name)
+	n.IsDirect = n.IsBridge
 	if isDistinctive(hardware, n.Subnets[0]) {
 		n.Router = hardware.String()
 	}

@@ -23,6 +23,7 @@ type Network struct {
 	Subnets []netip.Prefix // at least one; those of IPv4 come first
 
 	IsDirect  bool // no router stands for a place, because it is a cable between computers or the bridge of a container
+	IsBridge  bool // it is direct, because it is the bridge of a container
 	IsSilent  bool // its router does not answer
 	IsPending bool // it has been without an answer from a router only for a moment, so it may be any network
 }
@@ -30,7 +31,7 @@ type Network struct {
 // Equal reports whether all fields of two networks are equal.
 func (n Network) Equal(other Network) bool {
 	hasSameState := n.IsDirect == other.IsDirect && n.IsSilent == other.IsSilent && n.IsPending == other.IsPending
-	return hasSameState && n.Router == other.Router && slices.Equal(n.Subnets, other.Subnets)
+	return hasSameState && n.IsBridge == other.IsBridge && n.Router == other.Router && slices.Equal(n.Subnets, other.Subnets)
 }
 
 // router is an IPv4 router of an interface.
@@ -153,7 +154,7 @@ func (h *linkHistory) completeNetwork(n Network, now time.Time) Network {
 	if n.IsPending || h.answered.Subnets == nil {
 		return n
 	}
-	return Network{Router: h.answered.Router, Subnets: n.Subnets, IsDirect: h.answered.IsDirect}
+	return Network{Router: h.answered.Router, Subnets: n.Subnets, IsDirect: h.answered.IsDirect, IsBridge: h.answered.IsBridge}
 }
 
 // findRouters returns the routers of the interfaces. It makes the system ask for hardware addresses that it lacks.

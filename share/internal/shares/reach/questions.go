@@ -145,7 +145,7 @@ func (a *Areas) declineExtension(now access.Situation, to report.Extension, conc
 	defer a.Publisher.NotifyChange()
 	return a.Catalog.ChangeAreas(func(r catalog.Record) report.Area {
 		if concerns(r, to) {
-			return now.Decline(r.Area, to)
+			return now.Decline(r, to)
 		}
 		return r.Area
 	})

@@ -60,6 +60,18 @@ func mayHaveNetwork(labels string, n node.LocalNetwork) bool {
 	return hasNetwork(labels, n) || (n.IsSilent && len(routersOf(labels, n)) > 0)
 }
 
+// namesSubnetOf reports whether the label of a router has a subnet of n.
+func namesSubnetOf(labels string, n node.LocalNetwork) bool {
+	for label := range strings.FieldsSeq(labels) {
+		_, text, _ := strings.Cut(label, ",")
+		subnet, _ := netip.ParsePrefix(text) // zero for other labels
+		if slices.Contains(n.Subnets, subnet) {
+			return true
+		}
+	}
+	return false
+}
+
 // listSubnets returns the subnets of the labels of one kind.
 func listSubnets(labels, kind string) (all []netip.Prefix) {
 	for label := range strings.FieldsSeq(labels) {
@@ -125,11 +137,25 @@ func isOutside(a report.Area, n node.LocalNetwork) bool {
 // download is seeded within the networks of its original.
 func (s Situation) forRecord(r catalog.Record) Situation {
 	if r.Own || r.Area.IsZero() {
+		return s.forShare(r.Share)
+	}
+	return s.limitDirect(func(node.LocalNetwork) bool { return false })
+}
+
+// forShare returns the situation in which a share is judged. A cable can't be told from a network of strangers that has no
+// gateway. So for a LAN-only share, another subnet is a move, unless it is the new bridge of a container.
+func (s Situation) forShare(share report.Share) Situation {
+	if !share.Scope.LANOnly {
 		return s
 	}
+	return s.limitDirect(func(n node.LocalNetwork) bool { return n.IsBridge || namesSubnetOf(share.Area.Networks, n) })
+}
+
+// limitDirect returns a situation in which a network is direct only if staysDirect accepts it.
+func (s Situation) limitDirect(staysDirect func(node.LocalNetwork) bool) Situation {
 	s.Networks = slices.Clone(s.Networks)
-	for i := range s.Networks {
-		s.Networks[i].IsDirect = false
+	for i, n := range s.Networks {
+		s.Networks[i].IsDirect = n.IsDirect && staysDirect(n)
 	}
 	return s
 }

@@ -22,7 +22,7 @@ var (
 	noRouter  = network("", "192.168.1.0/24")
 	hotspot   = network("cc", "172.20.10.0/28")
 	cable     = node.LocalNetwork{Subnets: subnets("169.254.0.0/16"), IsDirect: true}
-	bridge    = node.LocalNetwork{Router: "dd", Subnets: subnets("10.89.0.0/24"), IsDirect: true}
+	bridge    = node.LocalNetwork{Router: "dd", Subnets: subnets("10.89.0.0/24"), IsDirect: true, IsBridge: true}
 	routerOff = node.LocalNetwork{Subnets: home.Subnets, IsSilent: true}
 	unasked   = node.LocalNetwork{Subnets: home.Subnets, IsSilent: true, IsPending: true}
 )
@@ -229,7 +229,7 @@ func TestOnlyAnAnswerExtendsAnArea(t *testing.T) {
 		t.Error("a share for the local network can be extended to the internet")
 	}
 
-	r.Area = there.Decline(r.Area, report.ExtendHere)
+	r.Area = there.Decline(r, report.ExtendHere)
 	if there.AwaitsAnswer(r, report.ExtendHere) || there.JudgeRecord(r) != report.StandingResting {
 		t.Errorf("after a no, the area %+v must be suspended without a question", r.Area)
 	}

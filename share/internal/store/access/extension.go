@@ -29,12 +29,12 @@ func (s Situation) CanExtend(r catalog.Record, to report.Extension) bool {
 	case to == report.ExtendAnywhere:
 		return !r.Scope.LANOnly
 	}
-	return len(s.networksOutside(r.Area)) > 0
+	return len(s.forRecord(r).networksOutside(r.Area)) > 0
 }
 
 // IsSuspended reports whether a share of the user is not served because the machine has moved.
 func (s Situation) IsSuspended(r catalog.Record) bool {
-	return s.HasLeft(r.Area) && s.CanExtend(r, report.ExtendHere) && !s.mayResolveSoon(r.Area)
+	return s.forRecord(r).HasLeft(r.Area) && s.CanExtend(r, report.ExtendHere) && !s.mayResolveSoon(r.Area)
 }
 
 // mayResolveSoon reports whether the present networks may turn out to be in an area without an answer of the user.
@@ -51,7 +51,7 @@ func (s Situation) AwaitsAnswer(r catalog.Record, to report.Extension) bool {
 		return !slices.Contains(strings.Fields(r.Area.Declined), anywhereLabel)
 	}
 	isUnanswered := func(n node.LocalNetwork) bool { return !hasNetwork(r.Area.Declined, n) }
-	return !s.mayResolveSoon(r.Area) && slices.ContainsFunc(s.networksOutside(r.Area), isUnanswered)
+	return !s.mayResolveSoon(r.Area) && slices.ContainsFunc(s.forRecord(r).networksOutside(r.Area), isUnanswered)
 }
 
 // Ask returns the question about the shares that the function concerns selects.
@@ -66,7 +66,7 @@ func (s Situation) Ask(to report.Extension, shares iter.Seq2[catalog.Record, err
 			continue
 		}
 		if q.Cause == "" {
-			q.Cause = s.findCause(r.Area, to)
+			q.Cause = s.forRecord(r).findCause(r.Area, to)
 		}
 		if len(q.Names) < questionNames {
 			q.Names = append(q.Names, r.Name)
@@ -101,10 +101,11 @@ func (s Situation) Extend(a report.Area, to report.Extension) report.Area {
 }
 
 // Decline returns the area of a share after its user has declined an extension.
-func (s Situation) Decline(a report.Area, to report.Extension) report.Area {
+func (s Situation) Decline(r catalog.Record, to report.Extension) report.Area {
+	a := r.Area
 	declined := strings.Fields(a.Declined)
 	if to == report.ExtendHere {
-		declined = strings.Fields(addNetworks(a.Declined, s.networksOutside(a)))
+		declined = strings.Fields(addNetworks(a.Declined, s.forRecord(r).networksOutside(a)))
 	} else if !slices.Contains(declined, anywhereLabel) {
 		declined = append(declined, anywhereLabel)
 	}

@@ -32,7 +32,7 @@ type Command struct {
 
 // Judge decides whether a share is served. Every answer to another peer, and every announcement, depends on it.
 func (s Situation) Judge(share report.Share) report.Standing {
-	inArea := s.judgeArea(share.Area)
+	inArea := s.forShare(share).judgeArea(share.Area)
 	switch {
 	case share.HeldBack != "":
 		return report.StandingHeldBack
