@@ -34,10 +34,7 @@ func (d *disk) hasEverHad(c content) bool { return d.everHad[c] }
 
 func (k *checker) noteWritten(d *device, name string, c content) {
 	disk := k.disks[d]
-	top, _, isInFolder := strings.Cut(name, "/")
-	if isInFolder && len(disk.files.below(top)) == 0 {
-		disk.ownFolders[top] = true
-	}
+	disk.noteOwnFolders(name)
 	if _, isOwn := disk.made[name]; !isOwn { // an edited download is the person's own work
 		delete(disk.restricted, name)
 	}

@@ -10,6 +10,7 @@
 //	terminal.go   a running command, with its screen and keyboard
 //	steps.go      what people do; a new step is a function and a row in the table
 //	everyday.go   the steps that must succeed whole, with no question and no added flag
+//	owned.go      the rule that a download restricts none of a person's own files, with its step
 //	person.go     how a person types a command, and answers its questions
 //	hints.go      which commands a person finds on a screen
 //	words.go      how a person types the words of one screen into other commands

@@ -46,6 +46,7 @@ func (k *checker) checkLeftOut(p *promise, entries []string) {
 			return share.kind == ownShare && share.holder == p.holder && isWithin(name, share.path) && share.terms.limitsFolders()
 		})
 		isPrivateDownload := slices.ContainsFunc(disk.savedPrivately, func(saved string) bool { return isWithin(saved, name) })
+		isPrivateDownload = isPrivateDownload && !disk.hasOwnFileInOwnFolder(name)
 		if !isStated && !(isPrivateDownload && isForEverybody) && !p.holder.hasLeftClosedNetwork {
 			k.story.fail(leftOutHarmless, p.command, "%s leaves out %s", p.command, name)
 		}

@@ -23,6 +23,7 @@ var steps = []struct {
 	{10, (*world).forwardReceivedFile},
 	{12, (*world).findByWords},
 	{6, (*world).completeCopy},
+	{4, (*world).getOwnFolderBack},
 	{5, (*world).runMirrorTwice},
 	{4, (*world).removeShare},
 	{5, (*world).endCommand},

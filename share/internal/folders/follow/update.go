@@ -44,6 +44,8 @@ type Update struct {
 	Changed *VersionDiff
 	// Shared has the saved files, with their absolute paths, if Changed is set.
 	Shared []catalog.HashedFile
+	// Restrict, which may be nil, is called with the local paths of the files from the publisher, before any of them is saved.
+	Restrict func(written []string) error
 
 	written map[string]*catalog.FollowedFile // the files as this peer last wrote them, by local path
 	isFile  map[string]bool                  // local paths at which the publisher has a file
@@ -106,7 +108,7 @@ func (u *Update) Run(ctx context.Context) error {
 		w.Next = s.ID
 		u.batch.put = append(u.batch.put, w)
 	}
-	for _, step := range []func(context.Context) error{u.flushBatch, u.moveBlockingFiles, u.planFileWrites, u.recordPlannedWrites, u.MoveLocal} {
+	for _, step := range []func(context.Context) error{u.flushBatch, u.moveBlockingFiles, u.planFileWrites, u.restrictWrittenFiles, u.recordPlannedWrites, u.MoveLocal} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -129,6 +131,24 @@ func (u *Update) Run(ctx context.Context) error {
 		return u.ExplainNoSpace(failure)
 	}
 	return cmp.Or(err, asked)
+}
+
+// restrictWrittenFiles calls u.Restrict. It includes the files of earlier updates, because the directory may have moved.
+func (u *Update) restrictWrittenFiles(context.Context) error {
+	if u.Restrict == nil {
+		return nil
+	}
+
+	var written []string
+	for _, t := range u.Targets {
+		written = append(written, t.Local)
+	}
+	for local, w := range u.written {
+		if !w.Dir && w.Origin != catalog.Users {
+			written = append(written, local)
+		}
+	}
+	return u.Restrict(written)
 }
 
 // setAsideRemovedFiles carries out the publisher's deletions. A file stays if it may live on in a wanted one that has not arrived.

@@ -184,6 +184,7 @@ type followKind struct {
 
 	// Set by SaveDir.
 	isUnfinished bool              // see errUnfinished
+	isAmongOwn   bool              // the copy is private, and the directory has files of the user
 	content      resolve.Candidate // the publisher's version
 	share        catalog.Record    // the share of the directory before the update; its key is 0 if there is none
 	system       disk.System       // rules for file names in root
@@ -210,6 +211,11 @@ func (k *followKind) SaveDir(ctx context.Context, c resolve.Candidate, list *lis
 	k.share, _, err = k.follower.Catalog.ByPath(f.Dir)
 	if err != nil {
 		return err
+	}
+	hasCopy := k.share.Key != 0 && !k.share.Own
+	k.isAmongOwn = !hasCopy && k.follower.Access.IsPrivate(k.Scope) && k.JoinsOtherFiles(f.Dir)
+	if k.isAmongOwn {
+		k.SpareOtherFiles()
 	}
 	if k.share.Key != 0 && k.share.ID == f.Version {
 		k.saved.Attrs, err = k.follower.Listings.Open(k.share.Attrs)
@@ -371,7 +377,11 @@ func (k *followKind) runUpdate(ctx context.Context, u *Update, v Version) error 
 	if err != nil {
 		return err
 	}
-	if err := k.RememberScope(k.record.Dir, k.content.ID, t.Contents); err != nil {
+	if k.isAmongOwn {
+		u.Restrict = func(written []string) error {
+			return k.RememberScopeInside(k.record.Dir, written, k.content.ID, t.Contents)
+		}
+	} else if err := k.RememberScope(k.record.Dir, k.content.ID, t.Contents); err != nil {
 		return err
 	}
 	t.ID = k.content.ID

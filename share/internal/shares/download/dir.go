@@ -56,7 +56,7 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 	got.Already = t.WasComplete() && got.Edited.Count == 0
 	willReshare := d.WillReshare() && !t.Unrecorded && t.Problems.Count+got.Edited.Count == 0
 	if !willReshare {
-		if err := errors.Join(f.keepInClosedNetwork(), f.stopPassingOnEarlier()); err != nil {
+		if err := errors.Join(f.forgetSavedFiles(), f.keepInClosedNetwork(), f.stopPassingOnEarlier()); err != nil {
 			return err
 		}
 	}

@@ -133,7 +133,9 @@ type Download struct {
 	// keepsReplaced is true if the user has named a version, or gets one that is not the newest. The files that the download
 	// replaces may be the last copies of later work.
 	keepsReplaced bool
-	isRestore     bool // the content is the user's own sealed pin
+
+	sparesOtherFiles bool     // see SpareOtherFiles
+	restrictedInside []string // the paths that RememberScopeInside has restricted
 
 	readsThroughCache bool // sealed data comes from package reader, whose traffic is not counted for one download
 }

@@ -267,6 +267,14 @@ func (f *folder) addDifferencesToResult(got *Got) {
 	}
 }
 
+// forgetSavedFiles removes the files from the catalog that were entered for a share which is not made.
+func (f *folder) forgetSavedFiles() error {
+	if f.tree.Key == 0 {
+		return nil
+	}
+	return f.excuseFullDisk(f.Catalog.Remove(f.tree.Key))
+}
+
 // keepInClosedNetwork does for a copy that is unexpectedly not re-shared what RememberScope has left to its share.
 func (f *folder) keepInClosedNetwork() error {
 	if !f.WillReshare() || !f.Node.InClosedNetwork() {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"path"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -36,7 +37,6 @@ func (p PlainKind) FindContent(ctx context.Context) (resolve.Candidate, error) {
 
 	if replica := c.Sealed(); err == nil && replica != nil {
 		p.Kind = &sealedKind{Kind: p.Kind, d: p.Download, head: replica.Head}
-		p.isRestore = replica.Own
 	}
 	return c, err
 }
@@ -186,27 +186,38 @@ func (p PlainKind) saveFileWithAttrs(ctx context.Context, c resolve.Candidate, a
 func (d *Download) saveFileAt(ctx context.Context, f *saving.File, at target, c resolve.Candidate) error {
 	shared := d.checkFileTarget(ctx, at, c)
 	f.Replace = d.options.Force && shared == nil
-	f.CheckReplace = func() error { return d.checkFileTarget(ctx, at, c) } // the user may share or edit the file meanwhile
+	rememberScope := sync.OnceValue(func() error { return d.RememberScope(at.path, f.ID, nil) })
+	f.CheckReplace = func() error {
+		if err := d.checkFileTarget(ctx, at, c); err != nil { // the user may share or edit the file meanwhile
+			return err
+		}
+		return rememberScope()
+	}
 
-	if f.Replace || !at.isTaken() {
+	if !at.isTaken() {
 		if shared != nil {
 			return shared
 		}
-		if err := d.RememberScope(at.path, f.ID, nil); err != nil {
+		if err := rememberScope(); err != nil {
 			return err
 		}
 		return CheckArrived(at.parent, at.base, at.path, f.Run(ctx))
 	}
 
-	// The existing file stays. It gets the scope of the download only if it has the same content.
 	err := CheckArrived(at.parent, at.base, at.path, f.Run(ctx))
 	if errors.Is(err, report.ErrExists) {
 		return cmp.Or(shared, err)
 	}
-	if err != nil || d.isRestore { // the file may be the original of the pin
+	if err != nil {
 		return err
 	}
-	return d.RememberScope(at.path, f.ID, nil)
+
+	if f.Already && !d.isRestrictedAlike(at.path) {
+		err = d.rememberNetwork(f.ID, nil)
+		d.SpareOtherFiles()
+		return err
+	}
+	return rememberScope()
 }
 
 // FetchListing downloads only a part of a large listing if options.Path selects a file.

@@ -39,7 +39,9 @@ func (d *Download) nameShare(c resolve.Candidate) wire.ShareRef {
 
 // WillReshare reports whether the finished download is entered into the catalog and re-shared.
 func (d *Download) WillReshare() bool {
-	return d.Node.Role() == node.RolePeer && !d.options.NoServe && d.options.Path == "" && len(d.options.Include) == 0
+	isWhole := d.options.Path == "" && len(d.options.Include) == 0
+	wouldRestrictOthers := d.sparesOtherFiles && !d.isDownloadableByOthers()
+	return d.Node.Role() == node.RolePeer && !d.options.NoServe && isWhole && !wouldRestrictOthers
 }
 
 // RememberScope stores who may download the copy, before it is saved at path. This is necessary because path
@@ -61,19 +63,27 @@ func (d *Download) RememberScope(path string, id content.ID, listFiles func() ([
 	if d.Scope.IsUnlimited() {
 		return nil
 	}
+	ids, err := d.listRestrictedIDs(id, listFiles)
+	if err != nil {
+		return err
+	}
+	return d.excuseFullDisk(d.Access.RestrictPath(path, d.restriction(), ids))
+}
+
+// listRestrictedIDs returns the content IDs that are stored with the restriction of the download.
+func (d *Download) listRestrictedIDs(id content.ID, listFiles func() ([]content.ID, error)) (ids []content.ID, _ error) {
 	kept := !d.isDownloadableByOthers()
-	var ids []content.ID
 	if kept || d.options.Path == "" {
 		ids = append(ids, id)
 	}
 	if kept && listFiles != nil {
 		files, err := listFiles()
 		if err != nil {
-			return err
+			return nil, err
 		}
 		ids = append(ids, files...)
 	}
-	return d.excuseFullDisk(d.Access.RestrictPath(path, d.restriction(), ids))
+	return ids, nil
 }
 
 func (d *Download) restriction() catalog.Restriction {

@@ -73,9 +73,7 @@ func (d *Download) chooseAndOpenTarget(name names.Name, id content.ID, kind name
 	at.path = filepath.Join(dir, at.base)
 	arrived := d.Access.RecordArrival(at.path, d.Scope)
 	at.close = func() {
-		if !d.isDownloadableByOthers() {
-			d.Catalog.PutLeftOut(at.path) // after an error, the restriction still holds under this name
-		}
+		d.markPrivateEntries(at.path)
 		arrived()
 		root.Close()
 	}

@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"time"
@@ -54,22 +53,39 @@ func (m FileMark) key() []byte {
 	return digest[:]
 }
 
-// PutLeftOut records which entry is at a restricted path now, both alone and with its directory.
-func (c *Catalog) PutLeftOut(path string) error {
-	m, ok := MarkFile(path)
-	if !ok {
+// PutLeftOut records which entries are at restricted paths now, both alone and with their directories.
+func (c *Catalog) PutLeftOut(paths ...string) error {
+	changed := map[FileMark]string{}
+	for _, path := range paths {
+		m, ok := MarkFile(path)
+		if !ok {
+			continue
+		}
+		inDir := m.In(filepath.Dir(path))
+		known, err := c.LeftOutAt(inDir)
+		if err != nil {
+			return err
+		}
+		if known != path {
+			changed[m] = path
+			changed[inDir] = path
+		}
+	}
+	if len(changed) == 0 {
 		return nil
 	}
-	inDir := m.In(filepath.Dir(path))
-	if known, err := c.LeftOutAt(inDir); err != nil || known == path {
-		return err
-	}
+
 	return c.updateBatched(func(tx *bbolt.Tx) error {
 		b, err := tx.CreateBucketIfNotExists(bucketLeftOut)
 		if err != nil {
 			return err
 		}
-		return errors.Join(putEvictingRandom(b, m.key(), []byte(path), leftOutMax), putEvictingRandom(b, inDir.key(), []byte(path), leftOutMax))
+		for m, path := range changed {
+			if err := putEvictingRandom(b, m.key(), []byte(path), leftOutMax); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 }
 
