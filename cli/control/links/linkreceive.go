@@ -124,7 +124,11 @@ func (l *servedLink) saveUploadedFile(r *http.Request, name string, in io.Reader
 		return ReceivedFile{}, errLinkFull
 	}
 	from := remoteHost(r)
-	saved, size, err := l.contents.Library.ReceiveFromBrowser(from, l.req.Receive, name, in, l.req.ReceiveBytes)
+	receive := l.contents.Library.ReceiveFromBrowser
+	if l.servesItsUploads() {
+		receive = l.contents.Library.ReceiveForGuests
+	}
+	saved, size, err := receive(from, l.req.Receive, name, in, l.req.ReceiveBytes)
 	if err != nil {
 		l.mu.Lock()
 		l.files--
@@ -139,6 +143,12 @@ func (l *servedLink) saveUploadedFile(r *http.Request, name string, in io.Reader
 	l.arrived()
 	l.told(&api.Received{Path: saved, Size: size, From: from})
 	return ReceivedFile{saved, size, from}, nil
+}
+
+// servesItsUploads reports whether the link receives files into the directory that it serves, as a common album does.
+func (l *servedLink) servesItsUploads() bool {
+	relative, err := filepath.Rel(l.path, l.req.Receive)
+	return l.path != "" && err == nil && filepath.IsLocal(relative)
 }
 
 func (l *servedLink) refuseFile(w http.ResponseWriter, r *http.Request, err error) {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/p2pshare/p2pshare/share/internal/store/activity"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/saving"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -21,6 +22,11 @@ const receiveSpare = 32 << 20
 
 // SaveStream saves a stream of at most max bytes in dir, under a name that may be hostile; see share.Library.Receive.
 func (of *Office) SaveStream(dir, name string, in io.Reader, max int64) (saved string, size int64, err error) {
+	return of.saveStream(dir, name, in, max, nil)
+}
+
+// saveStream is SaveStream with the argument beforeNaming of saving.Receive.
+func (of *Office) saveStream(dir, name string, in io.Reader, max int64, beforeNaming func(string) error) (saved string, size int64, err error) {
 	n, err := of.checkTargetNameAndDir(dir, name)
 	if err != nil {
 		return "", 0, err
@@ -32,20 +38,41 @@ func (of *Office) SaveStream(dir, name string, in io.Reader, max int64) (saved s
 	}
 	defer root.Close()
 
-	saved, size, err = saving.Receive(root, of.System, saving.IncomingFile{Path: names.Path(n), Size: -1, Max: max}, true, in)
+	saved, size, err = saving.Receive(root, of.System, saving.IncomingFile{Path: names.Path(n), Size: -1, Max: max}, true, in, beforeNaming)
 	if saved != "" {
 		saved = filepath.Join(dir, saved)
 	}
 	return saved, size, err
 }
 
-// SaveUpload is like SaveStream, and adds the result to the activity list, with the IP address of the browser.
+// SaveUpload is like SaveForGuests, but the file is a private download, like all that is sent to this device.
 func (of *Office) SaveUpload(address, dir, name string, in io.Reader, max int64) (saved string, size int64, err error) {
+	restrict := func(local string) error { return of.restrictUpload(filepath.Join(dir, local)) }
+	saved, size, err = of.saveStream(dir, name, in, max, restrict)
+	if saved != "" {
+		of.Catalog.PutLeftOut(saved) // after an error, the restriction still holds under this name
+	}
+	of.recordUpload(address, dir, name, saved, size, err)
+	return saved, size, err
+}
+
+// restrictUpload is called before a file appears at path, because a watched directory would share it at once.
+func (of *Office) restrictUpload(path string) error {
+	private := catalog.Restriction{Scope: report.Scope{To: of.Node.ID()}, Cause: catalog.CauseDownload}
+	return disk.NoSpace(of.Catalog.RestrictPaths(private, []string{path}, nil))
+}
+
+// SaveForGuests is like SaveStream, and adds the result to the activity list, with the IP address of the browser.
+func (of *Office) SaveForGuests(address, dir, name string, in io.Reader, max int64) (saved string, size int64, err error) {
 	saved, size, err = of.SaveStream(dir, name, in, max)
+	of.recordUpload(address, dir, name, saved, size, err)
+	return saved, size, err
+}
+
+func (of *Office) recordUpload(address, dir, name, saved string, size int64, err error) {
 	if !errors.Is(err, names.ErrBadName) { // such a name may have any length
 		of.Activity.Add(activity.DescribeBrowserFile(address, cmp.Or(saved, filepath.Join(dir, name)), size, err))
 	}
-	return saved, size, err
 }
 
 // SaveUploadForRequest is like SaveUpload, but saves the file in the directory of a request, and within its limits.

@@ -39,7 +39,9 @@ type IncomingFile struct {
 // Receive saves an upload under r.Path. If a file with this name exists, it adds the first free number, for
 // example "talk (2).mp4". The file gets its name when it is complete, so a crash leaves only a temporary
 // file, see ReceivedTemp. For foreign, see Job.Foreign.
-func Receive(root *os.Root, sys disk.System, r IncomingFile, foreign bool, in io.Reader) (saved string, size int64, err error) {
+//
+// beforeNaming, which may be nil, is called with the free name that the file is about to get. Its error ends the upload.
+func Receive(root *os.Root, sys disk.System, r IncomingFile, foreign bool, in io.Reader, beforeNaming func(name string) error) (saved string, size int64, err error) {
 	p := &partialFile{root: root, name: numberedName(sys, r.Path, 1), foreign: foreign}
 	named := func(try func() error) error {
 		for i := 1; i <= receiveNames; i++ {
@@ -72,7 +74,7 @@ func Receive(root *os.Root, sys disk.System, r IncomingFile, foreign bool, in io
 		err = disk.SyncOpen(p.file)
 	}
 	if err == nil {
-		err = named(p.moveToFreeName)
+		err = named(func() error { return p.moveToFreeName(beforeNaming) })
 	}
 	if err != nil {
 		p.removeAndClose()
@@ -87,7 +89,16 @@ func Receive(root *os.Root, sys disk.System, r IncomingFile, foreign bool, in io
 
 // moveToFreeName renames the temporary file to p.name if that name is free. Without hard links, it reserves the
 // name first, because another upload may try the same one.
-func (p *partialFile) moveToFreeName() error {
+func (p *partialFile) moveToFreeName(beforeNaming func(name string) error) error {
+	if beforeNaming != nil {
+		if _, err := p.root.Lstat(p.name); err == nil {
+			return fs.ErrExist
+		}
+		if err := beforeNaming(p.name); err != nil {
+			return err
+		}
+	}
+
 	err := p.root.Link(p.temp, p.name)
 	if err == nil {
 		return p.root.Remove(p.temp)
