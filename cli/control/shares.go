@@ -129,6 +129,8 @@ type Removed struct {
 	Path string     `json:"path"` // absolute path of the file or directory
 
 	Offers *OffersOfRemoved `json:"offers,omitempty"` // left out: no offer has ended, and none still has it
+	// absolute paths of the shared directories that still have it; left out: there are none
+	StillIn []string `json:"still_in,omitempty"`
 }
 
 // OffersOfRemoved has the IDs of the offers that included a removed share.
@@ -393,7 +395,8 @@ func (s *Server) removeShare(r *http.Request, req RemoveRequest, out *api.Stream
 	for _, sh := range shares {
 		removed, err := s.cfg.Library.Remove(r.Context(), sh.Path)
 		if len(removed) > 0 {
-			out.Send(&Removed{Name: sh.Name, ID: sh.ID, Path: sh.Path, Offers: s.withdrawFromOffers(r.Context(), sh)})
+			stillIn, _ := s.cfg.Library.FoldersServing(sh.Path) // the removal has succeeded all the same
+			out.Send(&Removed{Name: sh.Name, ID: sh.ID, Path: sh.Path, Offers: s.withdrawFromOffers(r.Context(), sh), StillIn: stillIn})
 		}
 		if err != nil && !errors.Is(err, share.ErrNotShared) { // another request may have removed it meanwhile
 			return nil, err

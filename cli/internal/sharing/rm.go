@@ -25,7 +25,7 @@ People who have downloaded the files keep their copies.
 
 The links for browsers and the unfinished pins of that path also end. Its open
 offers stay, and are named. If you have only sent the path, rm takes it out of
-its offers.
+its offers. A shared folder around the path keeps it, and is named.
 
 The name is also withdrawn: devices that ask for it as published by this device learn
 that it is no longer shared. This takes effect the next time that a device with this
@@ -78,6 +78,7 @@ const rmHints = 10
 func newRemoveAttempt(con *console.Console, whats []string) func(context.Context, *connect.Session) error {
 	few := len(whats) <= rmHints
 	dirs := map[string]bool{} // paths of the removed directories
+	var inFolders []*control.Removed
 	return func(ctx context.Context, use *connect.Session) error {
 		remove := func(ctx context.Context, arg string) (removed []api.Event, _ error) {
 			what, err := console.AbsoluteIfPath(arg)
@@ -100,8 +101,12 @@ func newRemoveAttempt(con *console.Console, whats []string) func(context.Context
 			}
 			for _, e := range removed {
 				printRemoved(con, e)
-				if r, ok := e.(*control.Removed); ok && console.IsDir(r.Path) {
+				r, ok := e.(*control.Removed)
+				if ok && console.IsDir(r.Path) {
 					dirs[r.Path] = true
+				}
+				if ok && len(r.StillIn) > 0 {
+					inFolders = append(inFolders, r)
 				}
 			}
 			if err != nil {
@@ -117,6 +122,7 @@ func newRemoveAttempt(con *console.Console, whats []string) func(context.Context
 			}
 		}
 		noteSharesInside(ctx, con, use, dirs)
+		noteSharesAround(con, inFolders, dirs)
 		return nil
 	}
 }
@@ -137,6 +143,21 @@ func noteSharesInside(ctx context.Context, con *console.Console, use *connect.Se
 		canBeFound := l.Owner == "" && !l.Kept && !l.Download && !l.Scope.ByID
 		if dirs[dir] && canBeFound {
 			con.PrintNote("%s was added separately, and is still shared; to end that: p2pshare rm %s", share.Escape(l.Name), fault.QuoteForShell(l.Path))
+		}
+	}
+}
+
+// noteSharesAround names the shared directories that still serve a removed share, except those that were removed too.
+func noteSharesAround(con *console.Console, removed []*control.Removed, removedDirs map[string]bool) {
+	if con.JSON {
+		return
+	}
+	for _, r := range removed {
+		for _, dir := range r.StillIn {
+			if !removedDirs[dir] {
+				con.PrintNote("%s is still shared as a part of %s; add that folder again with --exclude, or end its share: p2pshare rm %s",
+					share.Escape(string(r.Name)), con.TildePath(dir), fault.QuoteForShell(dir))
+			}
 		}
 	}
 }
