@@ -73,7 +73,7 @@ func commandTable() []commandRow {
 		{"repair", running.RepairCommand},
 
 		{"config", func(con *console.Console) *cobra.Command { return config.Command(con, connect.AskAboutReachAfterJoin) }},
-		{"service", service.Command},
+		{"service", func(con *console.Console) *cobra.Command { return service.Command(con, connect.NoteServicesWork) }},
 		{"man", help.ManCommand},
 		{"completion", help.CompletionCommand},
 		{"__bash", newBashCommand},

@@ -47,8 +47,24 @@ func OfferDaemon(con *console.Console, cmd *cobra.Command, why string) error {
 	}
 	con.PrintNote("it runs until p2pshare stop or a shutdown; to start it with the computer, see p2pshare help running")
 	return RunWithDaemon(con, cmd, func(ctx context.Context, client *control.Client) error {
-		return NoteEarlierShares(ctx, con, &Session{Client: client, Settings: s}, nil)
+		NoteDaemonsWork(ctx, con, s, client)
+		return nil
 	})
+}
+
+// NoteServicesWork is NoteDaemonsWork for a service. It prints nothing for one with another data directory than the command's,
+// because that has none of this user's shares.
+func NoteServicesWork(con *console.Console, cmd *cobra.Command, home string) {
+	s, err := config.Read(con, cmd)
+	if err != nil || s.Home != home {
+		return
+	}
+	client, err := con.Connect(cmd.Context(), home)
+	if err != nil {
+		return
+	}
+	defer client.Close()
+	NoteDaemonsWork(cmd.Context(), con, s, client)
 }
 
 func isPeerRunning(ctx context.Context, con *console.Console, home string) bool {

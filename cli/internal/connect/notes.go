@@ -9,6 +9,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/node"
@@ -80,17 +81,6 @@ func NoteEarlierShares(ctx context.Context, con *console.Console, use *Session, 
 // NoteLastingFolders names the folders that a peer syncs or follows, except the one at the path own. Every peer that serves does
 // this work, also for a command that is about something else.
 func NoteLastingFolders(con *console.Console, library *share.Library, own string) {
-	note := func(verb, command string, dirs []string) {
-		dirs = slices.DeleteFunc(dirs, func(dir string) bool { return console.IsWithin(own, dir) })
-		if len(dirs) == 0 {
-			return
-		}
-		what := con.TildePath(dirs[0])
-		if len(dirs) > 1 {
-			what += fmt.Sprintf(" and %d more", len(dirs)-1)
-		}
-		con.PrintNote("this device also %s %s; p2pshare %s --stop DIR ends that", verb, what, command)
-	}
 	var synced, followed []string
 	for _, f := range library.Syncing() {
 		if console.IsDir(f.Dir) && !errors.Is(f.Err, share.ErrRefused) { // a folder that is gone may have moved to own
@@ -100,8 +90,47 @@ func NoteLastingFolders(con *console.Console, library *share.Library, own string
 	for _, f := range library.Following() {
 		followed = append(followed, f.Dir)
 	}
-	note("syncs", "sync", synced)
-	note("follows", "follow", followed)
+	noteFolders(con, "sync", synced, own)
+	noteFolders(con, "follow", followed, own)
+}
+
+// noteFolders names the folders of the command sync or follow, except the one at the path own.
+func noteFolders(con *console.Console, command string, dirs []string, own string) {
+	dirs = slices.DeleteFunc(dirs, func(dir string) bool { return console.IsWithin(own, dir) })
+	if len(dirs) == 0 {
+		return
+	}
+	what := con.TildePath(dirs[0])
+	if len(dirs) > 1 {
+		what += fmt.Sprintf(" and %d more", len(dirs)-1)
+	}
+	con.PrintNote("this device also %ss %s; p2pshare %s --stop DIR ends that", command, what, command)
+}
+
+// NoteDaemonsWork prints NoteEarlierShares and NoteLastingFolders for a daemon that has no terminal of its own. A failure is
+// only logged, because the daemon runs all the same.
+func NoteDaemonsWork(ctx context.Context, con *console.Console, s *config.Settings, client *control.Client) {
+	failure := NoteEarlierShares(ctx, con, &Session{Client: client, Settings: s}, nil)
+
+	var synced, followed []string
+	for f, err := range client.Synced(ctx) {
+		failure = errors.Join(failure, err)
+		if err == nil && console.IsDir(f.Dir) {
+			synced = append(synced, f.Dir)
+		}
+	}
+	for f, err := range client.Followed(ctx) {
+		failure = errors.Join(failure, err)
+		if err == nil {
+			followed = append(followed, f.Dir)
+		}
+	}
+	noteFolders(con, "sync", synced, "")
+	noteFolders(con, "follow", followed, "")
+
+	if failure != nil {
+		con.Logger().Warn("listing the shares and folders failed", "err", failure)
+	}
 }
 
 // NoteFolderContinues prints what becomes of a synced or followed folder when its command ends.

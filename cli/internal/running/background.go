@@ -25,6 +25,7 @@ func runDaemonInBackground(con *console.Console, cmd *cobra.Command) error {
 	}
 	return connect.RunInBackground(cmd.Context(), con, s, func(client *control.Client) error {
 		con.PrintNote("the daemon runs as process %d; p2pshare stop ends it", client.Hello().PID)
+		connect.NoteDaemonsWork(cmd.Context(), con, s, client)
 		return nil
 	})
 }

@@ -44,6 +44,9 @@ func runDoor(con *console.Console, cmd *cobra.Command, req doors.DoorRequest, br
 		return err
 	}
 	return connect.RunInBackground(ctx, con, s, func(client *control.Client) error {
+		if console.IsTerminal(con.IO.Err) { // a desktop would only log the notes, and the web interface lists the shares
+			connect.NoteDaemonsWork(ctx, con, s, client)
+		}
 		door, err := requestDoor(ctx, client, req)
 		switch {
 		case err != nil:

@@ -15,7 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
-func installCommand(con *console.Console) *cobra.Command {
+func installCommand(con *console.Console, afterStart AfterStart) *cobra.Command {
 	var print, noStart, closed bool
 	cmd := &cobra.Command{
 		Use:   "install [bootstrap]",
@@ -60,7 +60,11 @@ the line to type on each device.`,
 				_, err := con.Out.WriteString(unit)
 				return err
 			}
-			return installService(cmd.Context(), con, inst, program, runs, unit, !noStart)
+			err = installService(cmd.Context(), con, inst, program, runs, unit, !noStart)
+			if err == nil && !noStart {
+				afterStart(con, cmd, inst.home)
+			}
+			return err
 		},
 	}
 	cmd.Flags().BoolVar(&print, "print", false, "print the unit file, and change nothing")

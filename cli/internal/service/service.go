@@ -20,8 +20,11 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
+// AfterStart is called when the service has started a daemon with the data directory home.
+type AfterStart func(con *console.Console, cmd *cobra.Command, home string)
+
 // Command returns the command p2pshare service.
-func Command(con *console.Console) *cobra.Command {
+func Command(con *console.Console, afterStart AfterStart) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "service",
 		Short: "Let systemd run the daemon",
@@ -33,7 +36,7 @@ person.`,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.PersistentFlags().Bool("system", false, "use the service of the system instead of this user's")
-	cmd.AddCommand(installCommand(con), uninstallCommand(con), statusCommand(con))
+	cmd.AddCommand(installCommand(con, afterStart), uninstallCommand(con), statusCommand(con))
 	return cmd
 }
 
