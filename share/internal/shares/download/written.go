@@ -45,7 +45,6 @@ func (d *Download) RememberScopeInside(dir string, written []string, id content.
 		return err
 	}
 
-	paths = slices.DeleteFunc(paths, d.isRestrictedAlike)
 	if len(paths) == 0 {
 		return nil
 	}
@@ -57,12 +56,18 @@ func (d *Download) RememberScopeInside(dir string, written []string, id content.
 	var unrestricted []string
 	for _, path := range paths {
 		known, err := d.Catalog.RestrictedAt(path)
-		if known == nil && err == nil {
+		switch {
+		case err != nil:
+		case known == nil:
 			unrestricted = append(unrestricted, path)
-		} else if err := d.Access.RestrictPath(path, d.restriction(), nil); err != nil { // it keeps what the user has stated
+		case !d.isRestrictedAlike(path):
+			err = d.Access.RestrictPath(path, d.restriction(), nil) // it keeps what the user has stated
+		}
+		if err != nil {
 			return d.excuseFullDisk(err)
 		}
 	}
+
 	d.restrictedInside = paths
 	return d.excuseFullDisk(d.Catalog.RestrictPaths(d.restriction(), unrestricted, ids))
 }
