@@ -8,6 +8,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // This file lets a share.Library find the names of groups.
@@ -111,6 +112,7 @@ func (c *Coord) resolveInGroups(ctx context.Context, group string, resolve func(
 		groups = []Known{k}
 	}
 	var found []share.Indexed
+	var silent []string
 	var unasked error
 	for _, k := range groups {
 		if !k.Follows && c.isFormerMember(k.ID) && group == "" {
@@ -121,6 +123,7 @@ func (c *Coord) resolveInGroups(ctx context.Context, group string, resolve func(
 		case errors.Is(err, ErrNotFound):
 			continue
 		case Unavailable(err):
+			silent = append(silent, k.Name)
 			unasked = fmt.Errorf("group %s: %w", share.Escape(k.Name), err)
 			continue
 		case err != nil:
@@ -130,7 +133,7 @@ func (c *Coord) resolveInGroups(ctx context.Context, group string, resolve func(
 	}
 	if len(found) == 0 && unasked != nil {
 		if group == "" {
-			unasked = fmt.Errorf("%w: %w", share.ErrMustKnow, unasked)
+			unasked = &report.SilentGroupsError{Groups: silent, Err: fmt.Errorf("%w: %w", share.ErrMustKnow, unasked)}
 		}
 		return nil, unasked
 	}

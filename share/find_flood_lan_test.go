@@ -119,7 +119,7 @@ func TestOneNeighborIsOneVoiceAmongMany(t *testing.T) {
 	r.getter.waitNeighbors(t, 3)
 	r.getter.lib.resolver.LANAfterFirst = time.Minute // a busy machine verifies the long answer after the others
 	find := func() (*resolve.Outcome, error) {
-		return r.getter.lib.resolver.Search(t.Context(), names.What{Name: "report.pdf"}, resolve.FindOptions{}, report.NewMeter(nil, report.PhaseLocal), nil)
+		return r.getter.lib.resolver.Search(t.Context(), names.What{Name: "report.pdf"}, resolve.Options{}, report.NewMeter(nil, report.PhaseLocal), nil)
 	}
 	f, err := find()
 	for tries := 1; err == nil && !f.Partial && tries < 20; tries++ { // the neighbor was found too late
@@ -266,7 +266,7 @@ func TestAFloodOfTheDHTHidesNoNeighbor(t *testing.T) {
 	if err := getter.Connect(t.Context(), ann.AddrInfo()); err != nil {
 		t.Fatal(err)
 	}
-	f, err := getter.lib.resolver.Search(t.Context(), names.What{Name: "report.pdf"}, resolve.FindOptions{}, report.NewMeter(nil, report.PhaseLocal), nil)
+	f, err := getter.lib.resolver.Search(t.Context(), names.What{Name: "report.pdf"}, resolve.Options{}, report.NewMeter(nil, report.PhaseLocal), nil)
 	defer f.End()
 	if err != nil || !f.Partial || len(f.Candidates) > report.AskedMax+1 {
 		t.Errorf("find = %d candidates, partial %t, %v, want at most %d, and that they are not all", len(f.Candidates), f.Partial, err, report.AskedMax+1)

@@ -141,6 +141,7 @@ func (s *Server) sendNeighbors(r *http.Request, out *api.Stream, q neighborQuery
 	})
 	b := &neighborBrowser{server: s, known: map[peer.ID]*Neighbor{}, turn: map[peer.ID]int{}, tell: func(n *Neighbor) {
 		if q.watch {
+			s.rememberSeen(n)
 			out.Send(n)
 		}
 	}}
@@ -151,10 +152,22 @@ func (s *Server) sendNeighbors(r *http.Request, out *api.Stream, q neighborQuery
 		return err
 	}
 	lines := b.sortedNeighbors()
+	s.rememberSeen(lines...)
 	if q.self && !q.watch {
 		lines = slices.Insert(lines, 0, s.describeSelf())
 	}
 	return api.SendLines(out, lines)
+}
+
+// rememberSeen records the shares in these lines, so that the user is not asked about them again.
+func (s *Server) rememberSeen(lines ...*Neighbor) {
+	var seen []share.Listed
+	for _, n := range lines {
+		for _, sh := range n.First {
+			seen = append(seen, share.Listed{Name: share.Name(sh.Name), ID: sh.ID})
+		}
+	}
+	s.cfg.Library.RememberSeen(seen)
 }
 
 // describeSelf returns the line that a neighbor would list for this peer.
@@ -422,6 +435,7 @@ func (s *Server) listDeviceOrFail(ctx context.Context, out *api.Stream, what sha
 		lines = append(lines, &Listed{Name: string(one.Name), ID: one.ID, Kind: one.Kind, Size: one.Size, Path: string(one.Name), State: stateRemote, Note: one.Note})
 	}
 	lines[0].Assumed = assumed
+	s.cfg.Library.RememberSeen(shared.First)
 	return api.SendLines(out, lines)
 }
 

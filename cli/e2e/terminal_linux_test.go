@@ -142,7 +142,7 @@ func TestTerminalEverydayCommandsTakeSixRows(t *testing.T) {
 	if err := os.Remove(filepath.Join(bob.Dir, "talk.mp4")); err != nil {
 		t.Fatal(err)
 	}
-	checkSixRows(t, startStyled(t, bob, "get", "talk.mp4"), 3, `^p2pshare: "talk.mp4": "ann" can't be reached[^:]*\nhint: [^:]*$`)
+	checkSixRows(t, startStyled(t, bob, "get", "talk.mp4"), 7, `^p2pshare: "talk.mp4": "ann" can't be reached[^:]*\nhint: [^:]*$`)
 	checkSixRows(t, startStyled(t, bob, "get", "other.mp4"), 3, `^p2pshare: "other.mp4": no device on the local network has it\nhint: [^:]*$`)
 
 	send := startStyled(t, ann, "send", "talk.mp4", "a.txt")

@@ -59,6 +59,15 @@ func joinClauses(clauses []Sentence) (s Sentence) {
 
 func (e *UnaskedError) Is(target error) bool { return target == ErrUnasked || target == ErrNotFound }
 
+// SilentGroupsError names the groups that could not be asked for a name. It is for p2pshare itself, and may change.
+type SilentGroupsError struct {
+	Groups []string // their local names
+	Err    error
+}
+
+func (e *SilentGroupsError) Error() string { return e.Err.Error() }
+func (e *SilentGroupsError) Unwrap() error { return e.Err }
+
 // NotFound returns the error of every search that ends without a result. It is a plain ErrNotFound only if everybody has
 // answered; where then says where the search has looked. Otherwise it is an *UnaskedError.
 func NotFound(where string, absent node.Absent, unanswered []error) error {

@@ -26,7 +26,7 @@ func (c *Console) ReportError(err error) {
 	message, hints := c.wordError(e)
 	c.PrintOnStderr("%s", c.errStyle.Red("p2pshare: "+message))
 	switch {
-	case len(e.Candidates) == 0:
+	case len(e.Candidates) < 2: // the message names a single one
 	case c.HasBriefErrors():
 		c.PrintCandidates(e.Candidates)
 	default:

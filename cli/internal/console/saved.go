@@ -2,6 +2,7 @@ package console
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
@@ -67,9 +68,13 @@ func WithOtherNameHint(err error, cmd *cobra.Command, what, named string) error 
 
 // formatCommandWithOutput returns the command that the user has typed, with one argument, another -o, and no --force.
 func formatCommandWithOutput(cmd *cobra.Command, what, output string) string {
-	flags := []string{"-o", fault.QuoteForShell(output)}
+	return formatTypedCommand(cmd, what, []string{"-o", fault.QuoteForShell(output)}, "output", "force")
+}
+
+// formatTypedCommand returns the command that the user has typed, with one argument, more flags, and without the named ones.
+func formatTypedCommand(cmd *cobra.Command, what string, flags []string, without ...string) string {
 	cmd.Flags().Visit(func(f *pflag.Flag) {
-		if f.Name == "output" || f.Name == "force" {
+		if slices.Contains(without, f.Name) {
 			return
 		}
 		for _, value := range FlagValues(f) {
@@ -86,5 +91,5 @@ func formatCommandWithOutput(cmd *cobra.Command, what, output string) string {
 	if strings.HasPrefix(what, "-") {
 		return cmd.CommandPath() + " " + strings.Join(flags, " ") + " -- " + fault.QuoteForShell(what)
 	}
-	return cmd.CommandPath() + " " + fault.QuoteForShell(what) + " " + strings.Join(flags, " ")
+	return strings.Join(append([]string{cmd.CommandPath(), fault.QuoteForShell(what)}, flags...), " ")
 }

@@ -86,14 +86,10 @@ phrase can open it.`,
 			if err != nil {
 				return err
 			}
-			return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
-				done, err := pinOrAsk(ctx, con, use, req, func(e api.Event) { printPinEvent(con, e) })
-				if err != nil {
-					return err
-				}
-				printPinned(con, done, req.Wait)
-				reportUnreadable(con, use, done)
-				return nil
+			return con.RunWithOffers(cmd, "Pin", req.What, req.Literal, func(what string, literal bool) error {
+				req.What = what
+				req.Literal = literal
+				return pinAndPrint(con, cmd, req)
 			})
 		},
 	}
@@ -112,6 +108,19 @@ phrase can open it.`,
 	sealed.addFlagsTo(cmd)
 	config.AddPartialOKFlag(cmd)
 	return cmd
+}
+
+func pinAndPrint(con *console.Console, cmd *cobra.Command, req groups.PinRequest) error {
+	return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
+		done, err := pinOrAsk(ctx, con, use, req, func(e api.Event) { printPinEvent(con, e) })
+		if err != nil {
+			return err
+		}
+
+		printPinned(con, done, req.Wait)
+		reportUnreadable(con, use, done)
+		return nil
+	})
 }
 
 func makePinRequest(req groups.PinRequest, what string) (_ groups.PinRequest, err error) {

@@ -42,6 +42,18 @@ func CandidateMenu(candidates []share.Candidate, devices Devices, width int) str
 	return strings.Join(Table(columns, rows, width), "\n") + "\n" + moreCandidatesText(candidates)
 }
 
+// DescribeOffer returns the size of a candidate, and the warnings about its name.
+func DescribeOffer(c share.Candidate) string {
+	text := SizeOrUnknown(c.Size)
+	if c.Mixed != "" {
+		text += "; mixes " + c.Mixed
+	}
+	if c.Like != "" {
+		text += "; " + LookalikeWarning(string(c.Like))
+	}
+	return text
+}
+
 func candidateRows(candidates []share.Candidate, devices Devices) (rows [][]string) {
 	for _, c := range candidates[:min(len(candidates), CandidatesShownMax)] {
 		reach := "reachable"

@@ -6,9 +6,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -22,7 +20,6 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
-	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/cli/internal/sending"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
@@ -260,8 +257,16 @@ func runGet(con *console.Console, cmd *cobra.Command, what string, f getFlags) (
 		err = attempt()
 	}
 
-	req.Pick, err = askWhichCandidate(cmd.Context(), con, err)
-	if err == nil && !req.Pick.IsZero() {
+	offer, err := con.DecideOnOffers(cmd, "Download", typed, err)
+	if offer != nil {
+		req.Any = true
+		req.Pick = offer.ID
+		err = attempt()
+	}
+
+	pick, err := askWhichCandidate(cmd.Context(), con, err)
+	if !pick.IsZero() {
+		req.Pick = pick
 		err = attempt() // the second attempt has a new timeout, because choosing takes time
 	}
 
@@ -505,27 +510,9 @@ func askWhichCandidate(ctx context.Context, con *console.Console, err error) (pi
 		return pick, err
 	}
 
-	shown := e.Candidates[:min(len(e.Candidates), human.CandidatesShownMax)]
-	con.PrintOnStderr("%s", e.Message)
-	con.PrintCandidates(e.Candidates)
-	asked := *e
-	asked.Candidates = nil // already printed
-
-	in := bufio.NewReaderSize(io.LimitReader(con.IO.In, answersMax*console.AnswerMax), console.AnswerMax)
-	for range answersMax {
-		answer, err := con.Ask(ctx, in, fmt.Sprintf("which one? [1-%d, or nothing for none] ", len(shown)))
-		n, notNumber := strconv.Atoi(answer)
-		switch {
-		case ctx.Err() != nil:
-			return pick, ctx.Err()
-		case err != nil || answer == "":
-			return pick, &asked
-		case notNumber == nil && n >= 1 && n <= len(shown):
-			return shown[n-1].ID, nil
-		}
+	chosen, err := con.PickCandidate(ctx, e)
+	if err != nil {
+		return pick, err
 	}
-	return pick, &asked
+	return chosen.ID, nil
 }
-
-// answersMax is how often the user may try to pick a candidate.
-const answersMax = 3

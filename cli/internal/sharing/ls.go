@@ -37,12 +37,12 @@ downloads are summed up; -v lists each.`,
 			if err != nil {
 				return err
 			}
-			ctx, cancel := connect.WithTimeout(cmd.Context(), s.Timeout)
-			defer cancel()
 			if len(args) == 0 && cmd.Flags().Changed("at") {
 				return console.UsageError(cmd, "--at needs the name of a pin, as in @GROUP/NAME")
 			}
 			if len(args) == 0 {
+				ctx, cancel := connect.WithTimeout(cmd.Context(), s.Timeout)
+				defer cancel()
 				connect.NoteBrokenTrustBook(con, s.Home)
 				return connect.Run(ctx, con, s, connect.NeedHome, func(ctx context.Context, use *connect.Session) error {
 					if err := listShares(ctx, con, use, con.Devices()); err != nil || con.JSON {
@@ -63,8 +63,14 @@ downloads are summed up; -v lists each.`,
 			if err != nil {
 				return err
 			}
-			return connect.Run(ctx, con, s, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
-				return listEntries(ctx, con, use, req)
+			return con.RunWithOffers(cmd, "List", args[0], literal, func(what string, literal bool) error {
+				req.What = what
+				req.Literal = literal
+				ctx, cancel := connect.WithTimeout(cmd.Context(), s.Timeout)
+				defer cancel()
+				return connect.Run(ctx, con, s, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
+					return listEntries(ctx, con, use, req)
+				})
 			})
 		},
 	}

@@ -72,6 +72,14 @@ func runServeLink(con *console.Console, cmd *cobra.Command, what string, f serve
 	}
 	req.Peers = s.TakePeersForRequest()
 	req.WebPage = s.TakeWebPageForRequest()
+	return con.RunWithOffers(cmd, "Serve", req.What, req.Literal, func(what string, literal bool) error {
+		req.What = what
+		req.Literal = literal
+		return serveLinkUntilEnd(con, cmd, s, req, f)
+	})
+}
+
+func serveLinkUntilEnd(con *console.Console, cmd *cobra.Command, s *config.Settings, req links.ServeLinkRequest, f serveLinkFlags) error {
 	return connect.Run(cmd.Context(), con, s, connect.NeedServing, func(ctx context.Context, use *connect.Session) error {
 		began := time.Now()
 		end, err := use.ServeLink(ctx, req, func(e api.Event) { printLinkEvent(con, e) })

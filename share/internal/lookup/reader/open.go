@@ -98,6 +98,7 @@ type Resolved struct {
 	origin  `json:"-"`
 	entry   names.Path // path in the directory origin.within; empty: there is none
 	version string     // for a pinned name: which version this is, for the user
+	absence error      // see resolve.ExplainFailure
 }
 
 // NewResolved returns a Resolved for a content whose ID and kind are known, so that it can be opened without Resolve.
@@ -265,7 +266,7 @@ func (op *Opener) resolveName(ctx context.Context, w names.What, o lookOptions) 
 	if c.Sealed() != nil {
 		return Resolved{Name: c.Name, ID: c.ID, Kind: c.Kind, Size: c.Size, origin: origin{peers: c.Holders, sealed: c.Sealed()}, version: q.DescribeVersion(c)}, nil
 	}
-	return Resolved{Name: c.Name, ID: c.ID, Kind: cmp.Or(c.Kind, names.KindFile), Size: c.Size, version: q.DescribeVersion(c),
+	return Resolved{Name: c.Name, ID: c.ID, Kind: cmp.Or(c.Kind, names.KindFile), Size: c.Size, version: q.DescribeVersion(c), absence: q.FindAbsence(c),
 		origin: origin{mirrors: q.MirrorsOf(c.ID), Scope: c.Scope, dates: readCandidateDates(c)}.mergedWith(origin{peers: append(c.Holders, o.Peers...)})}, nil
 }
 
@@ -302,7 +303,7 @@ func (op *Opener) openContent(ctx context.Context, m Resolved, o Options) (*Read
 		r.outboard = outboard
 	} else if err = r.joinCacheEntry(); err != nil {
 		r.Close()
-		return nil, err
+		return nil, resolve.ExplainFailure(err, m.absence)
 	}
 	if m.Size >= 0 && r.size != m.Size && m.origin.within != (content.ID{}) {
 		r.Close()

@@ -64,6 +64,9 @@ type Candidate struct {
 	FirstSeen time.Time  `json:"first_seen,omitzero"` // time at which this peer first found the content under this name; only set if the name can refer to several contents
 	Mixed     string     `json:"mixed,omitempty"`     // alphabets that are mixed in a word of the name, which may make it look like another name; left out: none
 	Like      names.Name `json:"like,omitempty"`      // other name in the trust book that looks like this one; left out: none, or not checked
+	// true: a list of shares or of search results has shown the content under this name in the last half hour; only set if a
+	// group or a contact can't be asked
+	JustSeen bool `json:"just_seen,omitempty"`
 
 	details `json:"-"`
 
@@ -104,7 +107,7 @@ func (c Candidate) Sealed() *report.Sealed {
 
 // Find implements Library.Find of package share.
 func (r *Resolver) Find(ctx context.Context, w names.What, o FindOptions) ([]Candidate, error) {
-	f, err := r.Search(ctx, w, o, report.NewMeter(o.Progress, report.PhaseLocal), nil)
+	f, err := r.Search(ctx, w, Options{FindOptions: o}, report.NewMeter(o.Progress, report.PhaseLocal), nil)
 	defer f.End()
 	if f.choice != nil && f.work != nil && f.work.trust.Strange(*f.choice) {
 		for i := range f.Candidates {

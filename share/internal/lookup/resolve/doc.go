@@ -15,6 +15,9 @@
 // manifests are the evidence (claim.go); a candidate is a content with all the manifests that name it
 // (candidate.go).
 //
+// If a group or a publisher with a petname can't be asked, no lower tier decides. The error then lists what the others offer,
+// so that a person can decide (absent.go).
+//
 // The package does not download anything except one chunk group of each candidate, to check that it can be
 // downloaded. Search by words is in package search. Begin with resolve.go.
 package resolve

@@ -39,6 +39,12 @@ func (q *Request) choosePublisher(c Candidate, trust report.Trust) peer.ID {
 // Remember is called after a download. It records in the trust book which content the name refers to. If that fails, it only
 // shows the error to the user.
 func (q *Request) Remember(c Candidate) {
+	if c.indexed != nil && c.Name != "" {
+		if err := q.resolver.recordNameOfGroup(c); err != nil {
+			q.resolver.Log.Warn("saving the origin of a name failed", "err", err)
+		}
+	}
+
 	if q.what.Name == "" || !q.what.ID.IsZero() || q.what.Group != "" ||
 		(len(c.Publishers) == 1 && c.Publishers[0] == q.resolver.Node.ID()) {
 		return

@@ -67,10 +67,10 @@ func (q *Request) Resolve(ctx context.Context) (Candidate, error) {
 // resolveName finds out which content a name refers to, and tells the user who publishes it. If the name can
 // refer to several contents, it returns an AmbiguousError.
 func (q *Request) resolveName(ctx context.Context) (Candidate, error) {
-	f, err := q.resolver.Search(ctx, q.what, q.options.FindOptions, q.meter, q.trail)
+	f, err := q.resolver.Search(ctx, q.what, q.options, q.meter, q.trail)
 	q.outcome = f
 	trust, bookErr := q.resolver.Book.View()
-	err = errors.Join(err, bookErr)
+	err = errors.Join(q.checkOffers(ctx, err, trust), bookErr)
 	if err != nil {
 		return Candidate{}, err
 	}
@@ -84,10 +84,7 @@ func (q *Request) resolveName(ctx context.Context) (Candidate, error) {
 	if err != nil {
 		return Candidate{}, err
 	}
-	known := trust.Lookalikes()
-	for i := range found {
-		found[i].Like = names.Name(known.Like(string(found[i].Name)))
-	}
+	markLookalikes(found, trust)
 	if len(found) > 1 {
 		return Candidate{}, q.recordAndReportAmbiguity(f, found)
 	}
@@ -98,6 +95,13 @@ func (q *Request) resolveName(ctx context.Context) (Candidate, error) {
 		q.decided = nil
 	}
 	return c, q.reportAndCheckPublisher(c, trust)
+}
+
+func markLookalikes(found []Candidate, trust report.Trust) {
+	known := trust.Lookalikes()
+	for i := range found {
+		found[i].Like = names.Name(known.Like(string(found[i].Name)))
+	}
 }
 
 // noteSearchProblems tells the user what the search has ignored or missed.

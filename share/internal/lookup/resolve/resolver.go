@@ -42,12 +42,15 @@ type Resolver struct {
 	SealedByID func(context.Context, content.ID) (report.Indexed, bool)
 	// PinSources is Config.PinSources of package share. Nil: this peer has no groups.
 	PinSources func(content.ID) []peer.AddrInfo
+	// WasJustShown reports whether the user has just seen a content under a name in a list.
+	WasJustShown func(names.Name, content.ID) bool
 	// AfterFirst and LANAfterFirst are searchAfterFirst and lanAfterFirst, unless a test changes them.
 	AfterFirst, LANAfterFirst time.Duration
 }
 
 func New(c Config) *Resolver {
-	return &Resolver{Config: c, AfterFirst: searchAfterFirst, LANAfterFirst: lanAfterFirst}
+	wasNeverShown := func(names.Name, content.ID) bool { return false }
+	return &Resolver{Config: c, WasJustShown: wasNeverShown, AfterFirst: searchAfterFirst, LANAfterFirst: lanAfterFirst}
 }
 
 const (

@@ -59,7 +59,7 @@ type tierSearch struct {
 	resolver *Resolver
 	search   *search
 	what     names.What
-	options  FindOptions
+	options  Options
 	trust    report.Trust
 
 	stop      context.CancelFunc
@@ -76,7 +76,7 @@ type tierSearch struct {
 // Search asks all sources at the same time which contents w may refer to, and returns the contents from the
 // most trusted sources that know the name. The outcome is never nil, and the caller must call its method End.
 // Every source that is asked is recorded in trail, which may be nil.
-func (r *Resolver) Search(ctx context.Context, w names.What, o FindOptions, m *report.Meter, trail *report.Trail) (*Outcome, error) {
+func (r *Resolver) Search(ctx context.Context, w names.What, o Options, m *report.Meter, trail *report.Trail) (*Outcome, error) {
 	if w.Name == "" && w.ID.IsZero() {
 		return &Outcome{}, report.Errorf("no name given, and no content can have the ID %s: %w", zeroID, report.ErrNotFound)
 	}
@@ -117,7 +117,7 @@ func (r *Resolver) Search(ctx context.Context, w names.What, o FindOptions, m *r
 }
 
 // searchTiers is one round of Search.
-func (r *Resolver) searchTiers(ctx context.Context, w names.What, o FindOptions, trust report.Trust, round fetch.Round, trail *report.Trail) (_ *Outcome, err error) {
+func (r *Resolver) searchTiers(ctx context.Context, w names.What, o Options, trust report.Trust, round fetch.Round, trail *report.Trail) (_ *Outcome, err error) {
 	s := r.newSearch(w.Name, round.Meter, trail)
 	s.prefix = w.Prefix
 	s.from = o.From
@@ -237,8 +237,7 @@ func (s *tierSearch) resolvePublisherName(ctx context.Context, f *Outcome) error
 	if s.foundCorrupt() {
 		return nil // Search then reports that the name was not found
 	}
-	who := s.trust.Mention(p)
-	absence := report.WithBrief(report.Errorf("%w: %s is unreachable", report.ErrPublisherAbsent, who), report.Sentencef("%s can't be reached", who))
+	absence := newAbsenceError(s.trust.Mention(p))
 	return s.search.withAbsent(report.Errorf("%s: %w%s, and no other device offers it", s.resolver.quoteRequest(s.what), absence, describeSilence(q.err)))
 }
 
@@ -274,6 +273,10 @@ func (s *tierSearch) lastDownloadedFrom(p peer.ID) (*Candidate, error) {
 // resolveBareName resolves a name without a publisher or group. The most trusted source that knows the name
 // decides.
 func (s *tierSearch) resolveBareName(ctx context.Context, f *Outcome, choice report.Choice, chosen bool) error {
+	if !chosen && s.findAcceptedOffer(f) {
+		return nil
+	}
+
 	<-s.groups
 	if chosen {
 		<-s.known
@@ -287,7 +290,8 @@ func (s *tierSearch) resolveBareName(ctx context.Context, f *Outcome, choice rep
 		return nil
 	}
 	lacksVersion := errors.Is(s.groupErr, ErrNoVersion)
-	if s.groupErr != nil && !lacksVersion && !s.options.Any {
+	isGroupSilent := errors.Is(s.groupErr, ErrMustKnow) && !lacksVersion && !s.options.Any
+	if s.groupErr != nil && !lacksVersion && !isGroupSilent && !s.options.Any {
 		return s.groupErr
 	}
 	<-s.known
@@ -301,15 +305,21 @@ func (s *tierSearch) resolveBareName(ctx context.Context, f *Outcome, choice rep
 		f.notes = f.notes[:noted]
 		missing, err = s.addFriendAnswers(f)
 	}
-	if len(f.Candidates) > 0 || err != nil || ctx.Err() != nil {
+	if err != nil || ctx.Err() != nil {
 		return err
+	}
+	if isGroupSilent {
+		return s.leaveToUser(f, missing, s.groupErr)
+	}
+	if len(f.Candidates) > 0 {
+		return nil
 	}
 	canBeForged := len(s.what.Prefix) < StrictDigits
 	if lacksVersion && canBeForged && !s.options.Any {
 		return s.groupErr
 	}
 	if len(missing) > 0 && !s.options.Any {
-		return s.search.withAbsent(s.unreachableFriendsError(missing))
+		return s.leaveToUser(f, missing, s.unreachableFriendsError(missing))
 	}
 	<-s.strangers
 	if s.strangerErr != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/lookup/reader"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -20,6 +21,8 @@ const (
 	shownMax      = 2000    // rows; the oldest ones go first
 	shownBytesMax = 8 << 20 // enough for rows with the longest names
 	shownLife     = 24 * time.Hour
+	shownRecent   = 30 * time.Minute // for so long, the user has "just seen" a row
+	shownRefresh  = 10 * time.Minute // a row that is shown again within this time causes no write
 )
 
 type shownFile struct {
@@ -30,9 +33,12 @@ type shownFile struct {
 type shownRow struct {
 	listedShare
 	At time.Time `json:"at"`
+	// IsOfDevice is true for a row of a device's list. A short ID is looked up in the current lists instead.
+	IsOfDevice bool `json:"of_device,omitempty"`
 }
 
 // shownShares remembers the results of searches and the directories that were listed, so that their short IDs can be typed.
+// It also knows which shares the user has just seen.
 type shownShares struct {
 	file string // empty: the rows are only kept in memory
 	log  *slog.Logger
@@ -64,13 +70,22 @@ func (in *Interpreter) RememberHits(hits []report.Hit) {
 			shares = append(shares, s)
 		}
 	}
-	in.shown.add(shares)
+	in.shown.add(shares, false)
+}
+
+// RememberSeen records the shares in the lists of devices.
+func (in *Interpreter) RememberSeen(listed []report.Listed) {
+	var shares []listedShare
+	for _, l := range listed {
+		shares = append(shares, listedShare{Name: l.Name, ID: l.ID})
+	}
+	in.shown.add(shares, true)
 }
 
 // RememberListed records a file or directory whose entries were listed.
 func (in *Interpreter) RememberListed(r reader.Resolved) {
 	if holder, ok := reader.FindHolder(r); ok {
-		in.shown.add([]listedShare{{Name: r.Name, ID: r.ID, Kind: r.Kind, Holder: holder}})
+		in.shown.add([]listedShare{{Name: r.Name, ID: r.ID, Kind: r.Kind, Holder: holder}}, false)
 	}
 }
 
@@ -86,14 +101,17 @@ func (in *Interpreter) ForgetShown() {
 	}
 }
 
-func (s *shownShares) add(shares []listedShare) {
+func (s *shownShares) add(shares []listedShare, isOfDevice bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.dropOldRows()
 	var fresh []shownRow
 	for _, share := range shares {
-		if !slices.ContainsFunc(s.rows, func(r shownRow) bool { return r.listedShare == share && time.Since(r.At) < time.Hour }) {
-			fresh = append(fresh, shownRow{share, time.Now()})
+		isSame := func(r shownRow) bool { return r.listedShare == share && r.IsOfDevice == isOfDevice }
+		i := slices.IndexFunc(s.rows, isSame)
+		if i < 0 || time.Since(s.rows[i].At) >= shownRefresh {
+			s.rows = slices.DeleteFunc(s.rows, isSame)
+			fresh = append(fresh, shownRow{share, time.Now(), isOfDevice})
 		}
 	}
 	if len(fresh) > 0 {
@@ -108,9 +126,20 @@ func (s *shownShares) list() (shares []listedShare) {
 	defer s.mu.Unlock()
 	s.dropOldRows()
 	for _, r := range s.rows {
-		shares = append(shares, r.listedShare)
+		if !r.IsOfDevice {
+			shares = append(shares, r.listedShare)
+		}
 	}
 	return shares
+}
+
+func (s *shownShares) hasRecent(name names.Name, id content.ID) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.dropOldRows()
+	return slices.ContainsFunc(s.rows, func(r shownRow) bool {
+		return r.ID == id && r.Name.Lookup() == name.Lookup() && time.Since(r.At).Abs() < shownRecent
+	})
 }
 
 // dropOldRows first reads the file if that was not done yet. The caller holds s.mu.

@@ -77,6 +77,7 @@ type Interpreter struct {
 func New(c Config) *Interpreter {
 	in := &Interpreter{Config: c, met: metPeers{byID: map[peer.ID]node.Neighbor{}}}
 	in.shown.setFile(c)
+	c.Resolver.WasJustShown = in.shown.hasRecent
 	return in
 }
 

@@ -264,6 +264,8 @@ func (d *Download) findAndDownload(ctx context.Context) (got Got, err error) {
 	if err == nil || errors.Is(err, report.ErrPartial) {
 		d.request.Remember(c)
 		got.Unconfirmed = isUnconfirmed
+	} else if isPlain {
+		err = resolve.ExplainFailure(err, d.request.FindAbsence(c))
 	}
 	if got.Unconfirmed {
 		d.Meter.Note("warning: %s", report.UnconfirmedText)

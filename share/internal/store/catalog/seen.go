@@ -19,7 +19,7 @@ import (
 //	sightings  name digest(32) content ID(32)      → Unix seconds(8) when a content was first seen under a name
 //
 // The versions prevent other peers from passing off an old manifest as the current one. The sightings are
-// shown when the user has to choose between files.
+// shown when the user has to choose between files. A version with an empty publisher says that a group has named a download.
 var (
 	bucketVersions  = []byte("versions")
 	bucketSightings = []byte("sightings")
