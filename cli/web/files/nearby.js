@@ -8,7 +8,7 @@ import * as library from './library.js'
 import { showFolder } from './pictures.js'
 import { go, isShown } from './places.js'
 import { size, visible, who } from './text.js'
-import { get } from './transfers.js'
+import { get, noteShown } from './transfers.js'
 
 /** @typedef {{id: string, name: string, kind: string, size: number, peer: string, addrs: string[], rank: number}} Share rank is 0 for a device's newest */
 
@@ -45,6 +45,7 @@ function makeRow(share) {
     element: h('li', { class: 'item' }, h('p', { class: 'text', title: name }, h('bdi', {}, name), ' ', meta), h('div', { class: 'acts' }, action)),
     update(/** @type {Share} */ now) {
       share = now
+      noteShown(share)
       setText(meta, t.fromAddress(who(peer)) + ' · ' + size(share.size))
       action.setAttribute('aria-label', t.onThing(action.textContent, name + ' ' + t.fromAddress(who(peer))))
     },

@@ -34,9 +34,35 @@ export async function get({ name = undefined, dir = here.folder, ...request }) {
   draw()
   const early = down?.find(one => one.id === accepted.id) // the event may come before the answer
   if (early && isUnknownName(early)) await searchInstead(early)
+  if (early && isOfferSeen(early)) await takeOffer(early)
 }
 
 const called = new Map() // names of the downloads that were started in this tab, by ID
+
+/** @type {Set<string>} the shares that Nearby has shown in this tab, as keys of keyOfShare */
+const shown = new Set()
+
+/** @type {(share: {id: string, name: string}) => string} */
+const keyOfShare = ({ id, name }) => id + ' ' + name
+
+/**
+ * noteShown records that the user sees a share, so that its name needs no question.
+ * @param {{id: string, name: string}} share
+ */
+export function noteShown(share) { shown.add(keyOfShare(share)) }
+
+/** @type {(one: any) => boolean} isUndecided reports whether others offer the name, while a group or a contact can't be asked. */
+const isUndecided = one => one.state === 'failed' && one.error?.key === 'get.undecided'
+
+/** @type {(one: any) => boolean} isOfferSeen reports whether the user has just seen the only such offer. */
+function isOfferSeen(one) {
+  if (!isUndecided(one) || one.error.candidates.length > 1) return false
+  const [offer] = one.error.candidates
+  return offer.just_seen || shown.has(keyOfShare(offer))
+}
+
+/** @type {(one: any) => Promise<any>} */
+const takeOffer = one => post('transfers/again', { id: one.id, any: true, pick: one.error.candidates[0].id })
 
 // linked returns the name in a link, and other texts unchanged.
 const linked = what => !/p2pshare:|:\/\//i.test(what) ? what : what.match(/(?:p2pshare:|#)([^/\s]+)\//i)?.[1] ?? t.behindLink
@@ -85,7 +111,8 @@ export function update({ transfers }) {
     const ended = before !== one.state && (before || called.has(one.id))
     if (ended && one.state === 'done') tell(describeArrival(one))
     if (ended && called.has(one.id) && isShown('send') && isUnknownName(one)) searchInstead(one).catch(alarm)
-    if (ended && one.state === 'failed' && !isShown('send')) tell(t.didNotCome(title(one), said(one.error)))
+    if (ended && called.has(one.id) && isOfferSeen(one)) takeOffer(one).catch(alarm)
+    else if (ended && one.state === 'failed' && !isShown('send')) tell(t.didNotCome(title(one), said(one.error)))
     seen.set(one.id, one.state)
   }
 }
@@ -149,7 +176,7 @@ function makeDown(one) {
       problem.hidden = one.state !== 'failed'
       const several = one.state === 'failed' && one.error?.candidates?.length > 0
       problem.className = several || one.error?.key === 'offer.cancelled' ? 'warn' : 'bad'
-      setText(problem, several ? t.whichOne
+      setText(problem, several && !isUndecided(one) ? t.whichOne
         : one.state === 'failed' ? said(one.error) : '')
       look.hidden = !one.content || one.state === 'failed'
       if (one.content) setTarget(look, describeTarget(one), title(one))
@@ -170,6 +197,7 @@ function makeDown(one) {
       label(cancel, t.cancel)
       label(cross, t.remove)
       choices.hidden = !several
+      if (choices.hidden) choices.replaceChildren() // the next attempt may find others
       if (!choices.hidden && !choices.children.length) choices.append(...one.error.candidates.map(c => candidate(one, c, change)))
       drawSources(picture, live && listOtherSources(one).length > 1 ? listOtherSources(one) : [], one.state === 'running')
     },
@@ -212,10 +240,6 @@ const ways = [{
   text: () => t.replace,
   fits: (one, kind) => kind === 'exists' && one.error?.key !== 'get.other_folder',
   how: async one => await ask(t.replaceAsk(title(one)), t.replaceMeans, t.replaceYes) && { force: true },
-}, {
-  text: () => t.askStrangers,
-  fits: (one, kind) => kind === 'must_know',
-  how: () => ({ any: true }),
 }, {
   text: () => t.saveElsewhere,
   fits: (one, kind) => elsewhere.includes(kind),
@@ -271,7 +295,7 @@ function candidate(one, c, change) {
     h('div', { class: 'text' }, visible(c.name), h('p', { class: 'meta' },
       [size(c.size), by, c.reachable ? '' : t.noneAnswers, c.mixed ? t.mixes(c.mixed) : '', c.like ? t.looksLike(visible(c.like)) : ''].filter(Boolean).join(' · '))),
     button(t.getThis, t.getThisThing(visible(c.name), size(c.size), c.id.slice(3, 11)), () =>
-      change('again', { pick: c.id, accept_change: true })))
+      change('again', isUndecided(one) ? { pick: c.id, any: true } : { pick: c.id, accept_change: true })))
 }
 
 function makeUp() {
