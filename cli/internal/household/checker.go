@@ -162,6 +162,7 @@ func (k *checker) checkGet(c *command) {
 	case c.exit == exitNotFound:
 		k.story.fail(notFoundUntrue, c, "%s does not find what was promised by %s", c, p.command)
 	case c.exit == exitRefused && strings.Contains(screen, "hint: "): // the person follows it
+	case len(c.findDetour()) > 0: // the person types it
 	case c.exit != exitDone:
 		k.story.fail(promiseBroken, c, "%s fails to get what was promised by %s", c, p.command)
 	case !hasAll && findLabeled(screen, "edited") == "":

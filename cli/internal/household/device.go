@@ -25,6 +25,9 @@ type device struct {
 	// networkKey is set for a stranger who has the key of the closed network.
 	networkKey string
 
+	contact    *device // may be nil
+	groupOwner *device // of the group that it is in, or nil
+
 	place   *place
 	network network   // as its user has saved it
 	changed time.Time // when it last moved, joined, or started or stopped a peer

@@ -119,7 +119,7 @@ func (w *world) runMirrorTwice(d *device) bool {
 
 // runHarmless reports a fault of the given kind unless a command succeeds, or stays to serve.
 func (w *world) runHarmless(kind FaultKind, d *device, args ...string) {
-	c := w.runScript(d, args...)
+	c := w.takeDetour(w.runScript(d, args...))
 	w.story.Counts["harmless runs of "+c.verb()]++
 	if !c.isRunning() && c.exit != exitDone {
 		w.story.fail(kind, c, "%s exits with %d", c, c.exit)

@@ -22,6 +22,7 @@ var questions = []struct {
 	{regexp.MustCompile(`^Replace .* with it\?`), []string{""}}, // the checker does not know this way to lose a file
 	{regexp.MustCompile(`^which one\?`), []string{"", "1", "2"}},
 	{regexp.MustCompile(`^Download ".*"\?`), []string{"", "n"}},
+	{offerQuestionPattern, []string{"y"}},
 	{regexp.MustCompile(`^Save the download as`), []string{"", "n"}},
 	{regexp.MustCompile(`^Give the name to`), []string{"", "y"}},
 	{regexp.MustCompile(`^Share (it|them) (on|beyond) this network too\?`), []string{"", "y"}},

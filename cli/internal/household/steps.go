@@ -15,6 +15,7 @@ var steps = []struct {
 	{20, (*world).addPath},
 	{8, (*world).addAroundShare},
 	{22, (*world).getShare},
+	{30, (*world).getWhileTrustedSleeps},
 	{6, (*world).typePrintedWord},
 	{6, (*world).sendPath},
 	{5, (*world).serveLink},

@@ -13,7 +13,6 @@ import (
 
 const (
 	exitAmbiguous = 4
-	exitNoQuorum  = 5
 	exitNoSpace   = 10
 )
 

@@ -20,6 +20,7 @@ type command struct {
 	// printedBy is the command on whose screen the person has found this one, or nil.
 	printedBy     *command
 	isInterrupted bool
+	isScript      bool
 
 	screen    *screen
 	keyboard  *keyboard
@@ -37,6 +38,7 @@ func (d *device) start(input io.Reader, args ...string) *command {
 	c.keyboard = &keyboard{lines: make(chan string, 1), ended: c.ended}
 	streams := cli.IO{In: c.keyboard, Out: c.screen, Err: c.screen, Env: d.getenv, Machine: d.machine}
 	if input != nil {
+		c.isScript = true
 		pipe := struct{ io.Writer }{c.screen}
 		streams.In = input
 		streams.Out = pipe

@@ -63,7 +63,7 @@ func (w *world) collectWords(d *device, p *promise) []string {
 
 // expectWordToWork runs a command with a word for a share. The command must succeed if the share is still due afterwards.
 func (w *world) expectWordToWork(p *promise, d *device, args ...string) *command {
-	c := w.runQuietly(d, args...)
+	c := w.takeDetour(w.runQuietly(d, args...))
 	w.story.Counts["printed words"]++
 	if c.exit != exitDone && (d == p.holder || w.check.isDue(p, d, c.typedAt)) {
 		w.story.fail(wordFails, c, "%s does not take a word for the share of %s", c, p.command)

@@ -59,6 +59,7 @@ func Run(t *testing.T, seed uint64) *Story {
 	for _, name := range []string{"ann", "bob", "cat", "dan"}[:3+w.random.IntN(2)] {
 		w.addPerson(name)
 	}
+	w.makeAcquaintances()
 	for step := range stepsPerHistory {
 		w.takeStep()
 		if step == stepsPerHistory/2 && w.happens(0.4) {
