@@ -77,6 +77,10 @@ func formatTypedCommand(cmd *cobra.Command, what string, flags []string, without
 		if slices.Contains(without, f.Name) {
 			return
 		}
+		if f.Name == "output" {
+			flags = append(flags, "-o", fault.QuoteForShell(f.Value.String()))
+			return
+		}
 		for _, value := range FlagValues(f) {
 			switch f.NoOptDefVal {
 			case "":
