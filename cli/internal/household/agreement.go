@@ -83,6 +83,9 @@ func (w *world) askIfAllIsWell(d *device) bool {
 	if hasChanged || doctor.command.exit == exitRefused { // doctor refuses a peer that runs with earlier settings
 		return true
 	}
+	if len(d.listRunning()) == 0 { // without a peer, only doctor starts the groups, and asks their members
+		doctor.problems = slices.DeleteFunc(doctor.problems, func(l doctorLine) bool { return l.area == "group" })
+	}
 	w.story.Counts["comparisons of status and doctor"]++
 	if len(doctor.listLocalProblems()) > 0 {
 		w.story.Counts["comparisons with a problem"]++

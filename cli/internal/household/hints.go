@@ -92,7 +92,7 @@ var operandCounts = map[string]int{
 	"daemon": 0, "ls": 0, "lan": 0, "status": 0, "transfers": 0, "inbox": 0, "stop": 0, "id": 0,
 }
 
-var flagsWithValue = []string{"-o", "--output", "--to", "--name", "--expire", "--extend", "--from", "--path", "--peer", "--bootstrap", "--exclude", "--timeout"}
+var flagsWithValue = []string{"-o", "--to", "--name", "--expire", "--extend", "--from", "--path", "--peer", "--bootstrap", "--exclude", "--timeout"}
 
 func isFlag(word string) bool { return len(word) > 1 && word[0] == '-' }
 
