@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
@@ -76,17 +77,24 @@ func (c *Console) DecideOnOffers(cmd *cobra.Command, verb, what string, err erro
 }
 
 // RunWithOffers calls run with what the user has typed. If a person then accepts an offer (see DecideOnOffers), it calls run
-// again, with the publisher of that offer before the name.
+// again, with an argument that means this offer.
 func (c *Console) RunWithOffers(cmd *cobra.Command, verb, what string, literal bool, run func(what string, literal bool) error) error {
 	offer, err := c.DecideOnOffers(cmd, verb, what, run(what, literal))
 	if offer == nil {
 		return err
 	}
-	return run(withPublisher(*offer, what), false)
+	return run(nameOffer(*offer, what), false)
 }
 
-func withPublisher(offer share.Candidate, what string) string {
-	return offer.Publishers[0].String() + "/" + what
+// nameOffer returns an argument that means an offer, in place of the one that the user has typed. It keeps a path in a folder.
+func nameOffer(offer share.Candidate, what string) string {
+	name, _, _ := strings.Cut(what, "/")
+	if share.Name(name).Lookup() == offer.Name.Lookup() {
+		return offer.Publishers[0].String() + "/" + what
+	}
+
+	link := share.Link{ID: offer.ID, Name: offer.Name, Kind: offer.Kind} // DEVICE/NAME can't have a #PREFIX
+	return link.String() + strings.TrimPrefix(what, name)
 }
 
 // formatCommandForOffer returns the command that the user has typed, changed so that it takes the first offer.
@@ -94,5 +102,5 @@ func formatCommandForOffer(cmd *cobra.Command, what string, offers []share.Candi
 	if len(offers) == 1 && cmd.Flags().Lookup("any") != nil {
 		return formatTypedCommand(cmd, what, []string{"--any"}, "any")
 	}
-	return formatTypedCommand(cmd, withPublisher(offers[0], what), nil, "literal")
+	return formatTypedCommand(cmd, nameOffer(offers[0], what), nil, "literal")
 }

@@ -77,11 +77,15 @@ func TestPersonChoosesAmongOffersWhileAContactIsOff(t *testing.T) {
 
 func TestScriptGetsACommandWhileAContactIsOff(t *testing.T) {
 	tellStory(t, func(w *world) {
-		_, bob, _ := w.addSleepingContact()
+		_, bob, cat := w.addSleepingContact()
+		w.expect(cat, exitDone, "add "+w.saveFile(cat, "plan.txt", "plan of cat"))
 		w.expect(bob, exitDone, "group create office")
 		w.expectUnasked(bob, exitDone, "lan") // counts only for a person
 
-		w.expectDetour(bob, exitUnreachable, "ls Photos")
+		short := w.capture(bob, "lan", `(\w{8})  plan.txt`)
+		w.expectDetour(bob, exitUnreachable, "ls plan.txt#"+short)
+		w.expectDetour(bob, exitUnreachable, "pin plan.txt#"+short)
+		w.expectDetour(bob, exitUnreachable, "ls Photos/a.jpg")
 		w.expectDetour(bob, exitUnreachable, "pin Photos")
 		w.expect(bob, exitUnreachable, "serve-link talk.mp4", detourPattern.String())
 		w.expectDetour(bob, exitUnreachable, "get talk.mp4 -o saved.mp4")

@@ -62,9 +62,14 @@ func (e *UndecidedError) listSilent() string {
 // silentNamedMax is how many groups and contacts an error names.
 const silentNamedMax = 3
 
-// leaveToUser returns the error for a bare name that a group or a contact may know, but that can't be asked. cause is the
-// error about them, and f has the answers of the other contacts.
-func (s *tierSearch) leaveToUser(f *Outcome, missing []report.Friend, cause error) error {
+// leaveToUser returns the error for a bare name that a group or a contact may know, but that can't be asked. f has the
+// answers of the other contacts.
+func (s *tierSearch) leaveToUser(f *Outcome, missing []report.Friend) error {
+	cause := s.groupErr
+	if !errors.Is(cause, ErrMustKnow) {
+		cause = s.unreachableFriendsError(missing)
+	}
+
 	e := &UndecidedError{Name: s.what.Name, Offers: f.Candidates, cause: cause}
 	f.Candidates = nil
 	if silent, ok := errors.AsType[*report.SilentGroupsError](cause); ok {
@@ -143,7 +148,7 @@ func (q *Request) checkOffers(ctx context.Context, err error, trust report.Trust
 	}
 
 	areOfStrangers := e.Offers[0].Tier == report.TierStrangers
-	if areOfStrangers && q.options.Strict && len(q.what.Prefix) < StrictDigits {
+	if areOfStrangers && q.options.Strict {
 		return e.cause
 	}
 	if areOfStrangers && len(e.Offers) > 1 {

@@ -289,11 +289,13 @@ func (s *tierSearch) resolveBareName(ctx context.Context, f *Outcome, choice rep
 		f.Candidates = s.indexed
 		return nil
 	}
+
 	lacksVersion := errors.Is(s.groupErr, ErrNoVersion)
-	isGroupSilent := errors.Is(s.groupErr, ErrMustKnow) && !lacksVersion && !s.options.Any
+	isGroupSilent := errors.Is(s.groupErr, ErrMustKnow) && !lacksVersion
 	if s.groupErr != nil && !lacksVersion && !isGroupSilent && !s.options.Any {
 		return s.groupErr
 	}
+
 	<-s.known
 	if ctx.Err() != nil {
 		return nil
@@ -308,19 +310,22 @@ func (s *tierSearch) resolveBareName(ctx context.Context, f *Outcome, choice rep
 	if err != nil || ctx.Err() != nil {
 		return err
 	}
-	if isGroupSilent {
-		return s.leaveToUser(f, missing, s.groupErr)
+
+	canBeForged := len(s.what.Prefix) < StrictDigits
+	needsTrusted := canBeForged && !s.options.Any
+	if isGroupSilent && needsTrusted {
+		return s.leaveToUser(f, missing)
 	}
 	if len(f.Candidates) > 0 {
 		return nil
 	}
-	canBeForged := len(s.what.Prefix) < StrictDigits
-	if lacksVersion && canBeForged && !s.options.Any {
+	if lacksVersion && needsTrusted {
 		return s.groupErr
 	}
-	if len(missing) > 0 && !s.options.Any {
-		return s.leaveToUser(f, missing, s.unreachableFriendsError(missing))
+	if len(missing) > 0 && needsTrusted {
+		return s.leaveToUser(f, missing)
 	}
+
 	<-s.strangers
 	if s.strangerErr != nil {
 		return s.strangerErr
@@ -328,6 +333,9 @@ func (s *tierSearch) resolveBareName(ctx context.Context, f *Outcome, choice rep
 	f.Candidates, f.silent = s.search.buildCandidates(anyPublisher, report.TierStrangers), s.search.countUnanswered()
 	if len(f.Candidates) > 0 {
 		return nil
+	}
+	if (isGroupSilent || len(missing) > 0) && !s.options.Any { // "not found" would say that everybody has answered
+		return s.leaveToUser(f, missing)
 	}
 	return s.fallBackToDownloadedVersions(f)
 }
