@@ -8,7 +8,7 @@ import { t } from './lang.js'
 import * as questions from './questions.js'
 import { makeConflicts } from './syncconflicts.js'
 import { makeExclusions } from './syncexclude.js'
-import { makeHistory } from './synchistory.js'
+import { makeHistory, makeUnaskedLoss } from './synchistory.js'
 import { makeDepartures, rememberDevices } from './syncleft.js'
 import { plain } from './syncparts.js'
 import { makePause } from './syncpause.js'
@@ -124,7 +124,7 @@ function makeRow({ dir: path, name: given }) {
     if (await ask(t.stopSyncingAsk(name), means, t.stopSyncing, () => remove('sync', { dir: path }))) tell(t.notSyncedNow(name))
   }))
   const pause = makePause(path, name)
-  const news = [makeQuestion, makeCode, makeDepartures, makeConflicts, makeKept, makeLost, makeProblems].map(make => make(path, name))
+  const news = [makeQuestion, makeCode, makeDepartures, makeUnaskedLoss, makeConflicts, makeKept, makeLost, makeProblems].map(make => make(path, name))
   const rest = [makeDevices, makeHistory, makeTree, makeExclusions, makeUpkeep].map(make => make(path, name))
   const details = h('div', { hidden: true },
     h('div', { class: 'item summary' }, meta, h('div', { class: 'acts' }, add, pause.element, revealer(() => path, name), stop)), rest.map(part => part.element))

@@ -26,7 +26,9 @@ export function makeExclusions(dir, name) {
     element: h('div', { class: 'panel' }, excluded, h('p', {}, add)),
     update(folder) {
       const patterns = [...new Set(folder.exclude)]
-      keyed(list, patterns, pattern => pattern, pattern => makeRow(dir, pattern))
+      const moved = folder.exclude_moved ?? []
+      keyed(list, [...patterns, ...moved], pattern => moved.includes(pattern) + pattern,
+        pattern => moved.includes(pattern) ? makeMovedRow(pattern) : makeRow(dir, pattern))
       excluded.hidden = !patterns.length
       return isUsable(folder)
     },
@@ -42,6 +44,9 @@ function makeRow(dir, pattern) {
     () => ask(t.syncAgainAsk(among(name)), t.syncAgainMeans, t.syncAgain, () => setPattern(dir, pattern, false)))
   return { element: h('li', { class: 'item' }, h('bdi', { class: 'text' }, visible(name)), h('div', { class: 'acts' }, include)) }
 }
+
+/** @type {(pattern: string) => {element: HTMLElement}} makeMovedRow has no button, because the path ends with the rule that has named it. */
+const makeMovedRow = pattern => ({ element: h('li', { class: 'meta' }, t.alsoAfterRename(among(describePattern(pattern)))) })
 
 /** @type {(dir: string) => Promise<void>} The user chooses on the disk, because patterns match the names that folders have there. */
 async function excludeSubfolder(dir) {

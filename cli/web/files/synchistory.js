@@ -62,6 +62,29 @@ export function makeHistory(path, name) {
 }
 
 /**
+ * makeUnaskedLoss names a loss of most files that has needed no question, with a button that undoes it.
+ * @type {(path: string, name: string) => import('./syncparts.js').Part}
+ */
+export function makeUnaskedLoss(path, name) {
+  /** @type {{files: number, step: number} | undefined} */
+  let loss
+  const outcome = makeOutcome()
+  const text = h('p', { class: 'text warn' })
+  const undo = buttonFor(t.undo, name, () => undoChanges({ path, step: loss.step }, outcome, ''))
+  const line = h('div', { class: 'item' }, text, h('div', { class: 'acts' }, undo))
+
+  return {
+    element: h('div', {}, line, outcome.element),
+    update(dir) {
+      loss = dir.unasked_loss
+      line.hidden = !loss
+      setText(text, loss ? t.unaskedLoss(loss.files) : '')
+      return isUsable(dir) // the outcome stays when the loss is undone
+    },
+  }
+}
+
+/**
  * undoChanges asks before a large undo, and before going back to a time, which also undoes the other rows above.
  * @param {UndoRequest} request
  * @param {import('./syncparts.js').Outcome} outcome
