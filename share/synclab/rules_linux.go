@@ -49,8 +49,6 @@ type ruleWorld struct {
 	*World
 	awake []*machine // the others stay off
 	rules map[*machine]*rule
-
-	overwroteUnseen bool // a person has overwritten a file while the device was off, so check 2 no longer applies
 }
 
 // rule is what a person knows about an --exclude.
@@ -76,23 +74,11 @@ func (w *ruleWorld) runRound() {
 		w.checkSecretsStay()
 	}
 	if !other.IsOn() && w.IntN(3) == 0 {
-		w.saveWhileOff(other)
+		w.saveInTrip(other)
 	}
 
 	w.startMachine(other)
 	w.awaitRest()
-}
-
-// saveWhileOff may overwrite a version that another device has moved, or has made a conflict copy of. With or without a rule, only the
-// third device may then have that version.
-func (w *ruleWorld) saveWhileOff(m *machine) {
-	before := len(listTexts(m.Folder))
-	w.saveInTrip(m)
-	if len(listTexts(m.Folder)) == before {
-		w.overwroteUnseen = true
-		w.awake = w.machines
-		w.startAll()
-	}
 }
 
 func (w *ruleWorld) takeStep(m *machine) {
@@ -207,7 +193,7 @@ func (w *ruleWorld) awaitRest() {
 
 	w.checkSecretsStay()
 	for _, m := range w.awake {
-		if s := m.ReadStatus(); s.Lost > 0 && !w.overwroteUnseen {
+		if s := m.ReadStatus(); s.Lost > 0 {
 			w.t.Errorf("step %d: %s calls %q lost", w.step, m.Name, s.LostPaths)
 		}
 	}

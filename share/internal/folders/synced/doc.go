@@ -40,6 +40,7 @@
 //	twice.go                 lists what two devices have renamed differently
 //	remove.go, successor.go  carries out deletions; keeps a deleted file until its successor has arrived
 //	old.go, missing.go       finds wanted content among the old versions, and gives up what no device has
+//	superseded.go            which missing contents nobody has to wait for
 //	rot.go                   repairs the files that a disk has damaged
 //	names.go                 chooses the names that entries get on this disk
 //	ignore.go                which files stay on this device; with exclude.go, named.go, stignore.go, included.go and rewritten.go

@@ -235,6 +235,7 @@ func (s *scan) enterDueDeletions(ignored []names.Path, due func(names.Path) bool
 			}
 			continue
 		}
+		s.noteSupersededOnDisk(g.path, g.was.ID)
 		if g.deleted && (withDir || !g.returns) {
 			v := s.newDeletionVersion(g.was.ID)
 			v.Mode = s.state.Get(g.path).Mode
@@ -308,6 +309,7 @@ func (s *scan) enterFound(e *foundFile, inIndex func() map[content.ID]bool) {
 		if wanted.GivenUp && wanted.Was == now.ID && was.ID.IsZero() { // it was withdrawn, and its predecessor has only stood in for it
 			v.Was = wanted.ID
 		}
+		s.noteSupersededOnDisk(e.path, was.ID)
 		s.state.EnterEdit(e.path, was, now, v)
 	case index.IsFile(now.ID) == index.IsFile(wanted.ID) && mode != modes.OfVersion(wanted):
 		s.state.ChangeMode(e.path, mode)

@@ -49,6 +49,7 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 		}
 	}
 	u.old.forgetAllBut(waiting)
+	u.store.superseded.forgetAllBut(waiting)
 	found := u.findAndShareOldVersions(ctx, waiting)
 	if found || u.isWorking() {
 		return found
@@ -68,7 +69,7 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 				v.GivenUp = true
 				v.Time = u.newDeletionVersion(id).Time
 				v.Cause = u.state.Get(p).Cause
-				v.Withheld = slices.Contains(withheld, id)
+				v.Withheld = slices.Contains(withheld, id) || u.store.isSuperseded(p)
 				u.state.Enter(p, v)
 				if isFailedUndo(v) {
 					keepFiles()
@@ -80,7 +81,14 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 }
 
 // findLostVersions returns the contents that this device may give up at some of the paths, and those that a device withholds.
+// Unless all devices are online, these are only superseded ones.
 func (u *update) findLostVersions(ctx context.Context, paths []names.Path) (map[names.Path]content.ID, []content.ID) {
+	before := u.exchange.getMembers()
+	online := u.exchange.listOnline()
+	if len(online) != len(before.ByPeer)-1 {
+		paths = slices.DeleteFunc(slices.Clone(paths), func(p names.Path) bool { return !u.store.isSuperseded(p) })
+	}
+
 	asked := map[content.ID]bool{}
 	for _, p := range paths {
 		if len(asked)+2 > messages.AskedMax {
@@ -88,7 +96,11 @@ func (u *update) findLostVersions(ctx context.Context, paths []names.Path) (map[
 		}
 		asked[u.state.Get(p).ID], asked[u.store.findVersionToKeep(p)] = true, true
 	}
-	gone, withheld := u.askWhichAreLost(ctx, slices.Collect(maps.Keys(asked)))
+	gone, withheld := u.askWhichAreLost(ctx, online, slices.Collect(maps.Keys(asked)))
+	if len(u.exchange.getMembers().Changes) != len(before.Changes) {
+		return nil, nil
+	}
+
 	lost := map[names.Path]content.ID{}
 	for _, p := range paths {
 		if id := u.state.Get(p).ID; slices.Contains(gone, id) && slices.Contains(gone, u.store.findVersionToKeep(p)) {
@@ -219,14 +231,9 @@ func (u *update) restoreOldVersions(ctx context.Context) error {
 	return u.RestoreOld(ctx, u.holdings.inOld)
 }
 
-// askWhichAreLost returns those of the contents that no device can send, and those that a device of 0.4.0 withholds. It
-// returns none unless all devices are online, have looked at their disks, and know exactly what this one knows.
-func (u *update) askWhichAreLost(ctx context.Context, ids []content.ID) (lost, withheld []content.ID) {
-	before := u.exchange.getMembers()
-	online := u.exchange.listOnline()
-	if len(online) != len(before.ByPeer)-1 {
-		return nil, nil
-	}
+// askWhichAreLost returns those of the contents that no device online can send, and those that a device of 0.4.0 withholds. It
+// returns none unless these devices have looked at their disks, and know exactly what this one knows.
+func (u *update) askWhichAreLost(ctx context.Context, online []peer.AddrInfo, ids []content.ID) (lost, withheld []content.ID) {
 	had := u.holdings.listPresent(ids)
 	if len(had) == len(ids) {
 		return nil, nil
@@ -238,9 +245,6 @@ func (u *update) askWhichAreLost(ctx context.Context, ids []content.ID) (lost, w
 		}
 		had = append(had, answer.IDs...)
 		withheld = append(withheld, answer.Withheld...)
-	}
-	if len(u.exchange.getMembers().Changes) != len(before.Changes) {
-		return nil, nil
 	}
 	return slices.DeleteFunc(ids, func(id content.ID) bool { return slices.Contains(had, id) }), withheld
 }

@@ -29,6 +29,7 @@ type store struct {
 	stopped bool           // the user has stopped syncing the folder, so nothing about it is stored any more
 
 	journals
+	superseded supersededContents
 }
 
 // journals belong to the loop.
@@ -43,6 +44,7 @@ type journals struct {
 func (st *store) init(r state.Record, exclude []disk.Pattern) {
 	st.record = r
 	st.exclude = exclude
+	st.superseded = supersededContents{}
 	st.history.Path = filepath.Join(st.syncer.Dir, st.id+historySuffix)
 	st.history.SetAside = st.setAsideHistory
 }
@@ -92,6 +94,7 @@ func (st *store) learnNews(news index.News, apartSince time.Time) {
 		st.state.Run = state.NewRandomRunID()
 	}
 	renamedTwice := findDoubleRenames(st.state, news)
+	st.noteSupersededBefore(news)
 	st.state.Learn(news)
 	st.saveDoubleRenames(renamedTwice)
 	st.reclaimGivenUp(news.Versions.All())

@@ -42,7 +42,7 @@ type Version struct {
 	By    string      `json:"by,omitempty"`   // name of that device; untrusted
 	// GivenUp is true if no user has made the change: no device had the content Was any more.
 	GivenUp bool `json:"given_up,omitempty"`
-	// Withheld is true, with GivenUp, if a device still had that content, but excluded it.
+	// Withheld is true, with GivenUp, if that content is not lost: a device has excluded it, or a user has superseded it.
 	Withheld bool `json:"withheld,omitempty"`
 	// Lacks is the content that was last given up at this path. Nobody has seen it before making this version.
 	Lacks content.ID `json:"lacks,omitzero"`
@@ -85,7 +85,7 @@ const (
 // IsExecutable reports whether the version is a file that can be run.
 func (v Version) IsExecutable() bool { return IsFile(v.ID) && v.Mode&0o100 != 0 }
 
-// IsWithdrawn reports whether the content Was is given up only because a device excludes it.
+// IsWithdrawn reports whether the content Was is given up without being lost.
 func (v Version) IsWithdrawn() bool { return v.GivenUp && v.Withheld }
 
 // Index has the current version of each path, also of those whose content has not arrived. It is not safe for
