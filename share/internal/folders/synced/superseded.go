@@ -2,6 +2,7 @@ package synced
 
 import (
 	"maps"
+	"path"
 	"sync"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -28,11 +29,31 @@ func (st *store) noteSupersededBefore(news index.News) {
 		return contents
 	})
 
-	for p := range news.Versions.All() {
+	carried := map[content.ID]string{}
+	for p, other := range news.Versions.All() {
+		if other.Cause == index.ByCarrying && index.IsFile(other.ID) {
+			carried[other.ID] = path.Base(string(p))
+		}
+
 		own := st.state.Get(p)
 		isLoss := own.GivenUp && !own.Withheld
 		if index.IsFile(own.Was) && !isLoss && !inCopies()[own.Was] { // the winner of a conflict names the loser, which no user has replaced
 			st.superseded[own.Was] = true
+		}
+	}
+	st.noteDeletedAmong(carried)
+}
+
+// noteDeletedAmong notes which carried files a user has deleted. It gets their names by their contents. The news may lack their old
+// paths, because two deletions of a path merge without a new change.
+func (st *store) noteDeletedAmong(carried map[content.ID]string) {
+	if len(carried) == 0 {
+		return
+	}
+	for p, v := range st.state.All() {
+		isDeleted := v.ID.IsZero() && v.Next == "" && !v.GivenUp
+		if isDeleted && carried[v.Was] == path.Base(string(p)) {
+			st.superseded[v.Was] = true
 		}
 	}
 }

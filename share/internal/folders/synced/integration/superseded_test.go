@@ -12,11 +12,22 @@ func TestNoDeviceWaitsForACarriedFileThatWasReplaced(t *testing.T) {
 	t.Parallel()
 	testset.Long(t, "needs three devices")
 	for name, c := range map[string]struct {
-		replace func(bob *device)
+		replace func(ann, bob *device)
 		left    tree
 	}{
-		"overwritten": {func(bob *device) { bob.write(tree{"trip/private/plan": "second"}) }, tree{"trip/private/plan": "second"}},
-		"deleted":     {func(bob *device) { bob.remove("trip/private/plan") }, nil},
+		"overwritten while off": {left: tree{"trip/private/plan": "second"}, replace: func(_, bob *device) {
+			bob.write(tree{"trip/private/plan": "second"})
+			bob.start()
+		}},
+		"deleted while apart": {replace: func(ann, bob *device) {
+			ann.stop()
+			bob.remove("trip/private/plan")
+			bob.start()
+			bob.awaitStatus("the deletion", func(s share.Synced) bool { return s.Files == int64(len(filler))+2 })
+
+			ann.start()
+			must(bob.t, bob.Node.Connect(bob.t.Context(), ann.AddrInfo())) // both have new ports
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -31,9 +42,8 @@ func TestNoDeviceWaitsForACarriedFileThatWasReplaced(t *testing.T) {
 			ann.awaitStatus("the rename", func(s share.Synced) bool { return len(s.ExcludeMoved) > 0 })
 			ann.write(tree{"note": "later"})
 			ann.awaitStatus("the note", func(s share.Synced) bool { return s.Files == int64(len(filler))+2 })
-			c.replace(bob)
 
-			bob.start()
+			c.replace(ann, bob)
 			bob.awaitText("rome/private/map", "map")
 			bob.awaitState(share.FollowCurrent)
 			if s := bob.settle(time.Time{}); s.State != share.FollowCurrent || s.Lost > 0 {
