@@ -93,6 +93,26 @@ func TestScopeIsInferredWhereNobodyTells(t *testing.T) {
 	}
 }
 
+func TestGuessedScopeKeepsTheBoundsOfAnEarlierDownload(t *testing.T) {
+	t.Parallel()
+	net := startNetwork(t, 2)
+	owner, friend := net[1], net[2]
+	s := owner.add(t, owner.write(t, "film.mp4", []byte("film")), AddOptions{})
+	r, _, err := owner.lib.catalog.ByPath(s.Path)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	earlier := report.Scope{Bounds: report.Bounds{Area: report.Area{Networks: "subnet=10.1.0.0/24"}}}
+	if err := friend.lib.catalog.Restrict("", earlier, s.ID); err != nil {
+		t.Fatal(err)
+	}
+	got, err := friend.lib.access.ScopeForDownload(t.Context(), s.ID, nil, *r.Envelope)
+	if err != nil || got.To != "" || got.Bounds.Area != earlier.Bounds.Area {
+		t.Errorf("the copy is for %+v, %v; want everybody in %v", got, err, earlier.Bounds.Area)
+	}
+}
+
 // TestWhatReadersHaveIsForNobodyElse tests content that is shared with the reader only.
 func TestWhatReadersHaveIsForNobodyElse(t *testing.T) {
 	t.Parallel()

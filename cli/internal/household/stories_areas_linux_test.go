@@ -135,3 +135,15 @@ func TestAreaThatWasLeftIsAlwaysReported(t *testing.T) {
 		w.refute(w.expect(ann, exitDone, "status"), "suspended")
 	})
 }
+
+func TestLANOnlyShareIsSuspendedForMembersOfAGroup(t *testing.T) {
+	tellStory(t, func(w *world) {
+		ann, bob := w.addServer("ann"), w.addServer("bob")
+		w.createGroup(ann, bob)
+		w.saveFile(ann, "a.txt", "a")
+		id := w.capture(ann, "add a.txt --lan-only", `b3:\w+`)
+
+		w.carryTo(w.cafe, ann, bob)
+		w.expect(bob, exitNotFound, "get "+id)
+	})
+}

@@ -112,16 +112,18 @@ func (a Asker) isInScope(s report.Scope) bool {
 
 func (a Asker) isServed(r catalog.Record) bool {
 	now := a.terms.Now().forRecord(r)
-	if r.Scope.LANOnly && a.mayUseForeignTunnel(now, r.Area) && !a.mayCopyPins() {
+	if r.Scope.LANOnly && a.mayUseForeignTunnel(now, r.Area) {
 		return false
 	}
+
+	mayBePinned := !r.Scope.LANOnly && a.mayCopyPins() // pin refuses a share for the local network
 	switch now.JudgeRecord(r) {
 	case report.StandingServed:
-		return r.Area.IsZero() || a.mayHaveAddress() || a.mayCopyPins()
+		return r.Area.IsZero() || a.mayHaveAddress() || mayBePinned
 	case report.StandingNearby:
-		return (a.isLocal() && a.isIn(now, r.Area)) || a.mayCopyPins()
+		return (a.isLocal() && a.isIn(now, r.Area)) || mayBePinned
 	case report.StandingPaused, report.StandingStopped, report.StandingResting:
-		return a.mayCopyPins()
+		return mayBePinned
 	}
 	return false
 }

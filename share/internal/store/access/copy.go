@@ -50,6 +50,7 @@ func (ru *Rules) ScopeForDownload(ctx context.Context, id content.ID, told *repo
 	if err != nil {
 		return report.Scope{}, err
 	}
+	isReported := told != nil
 	told = ru.completeFromManifest(ctx, told, signed)
 	shares = slices.DeleteFunc(shares, func(r catalog.Record) bool { return ru.hasOnlyEqualBytes(r, id, signed.Sender) })
 	open := slices.DeleteFunc(slices.Clone(shares), not(mayBeCopiedOpenly))
@@ -59,8 +60,10 @@ func (ru *Rules) ScopeForDownload(ctx context.Context, id content.ID, told *repo
 		told = report.Both(told, combineScopes(open, catalog.Record.ScopeOfCopies))
 	case len(shares) > 0:
 		told = &report.Scope{To: ru.Node.ID()}
-	case known != nil: // its bounds are those of an earlier download
+	case known != nil && isReported: // the source knows the bounds of today
 		told = report.Both(told, new(known.WithoutBounds()))
+	case known != nil:
+		told = report.Both(told, known)
 	}
 	return ru.ScopeOfCopy(told), ctx.Err()
 }
