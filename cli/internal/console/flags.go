@@ -20,11 +20,25 @@ import (
 
 // AddSpanFlag adds a duration flag that also accepts days and weeks.
 func AddSpanFlag(cmd *cobra.Command, to *time.Duration, name, usage string) {
-	cmd.Flags().Func(name, usage, func(text string) (err error) {
-		*to, err = human.ParseSpan(text)
-		return err
-	})
+	cmd.Flags().Var(&spanValue{span: to}, name, usage)
 }
+
+// spanValue keeps the text of a span, so that a hint can repeat the command as it was typed.
+type spanValue struct {
+	span *time.Duration
+	text string
+}
+
+func (v *spanValue) Set(text string) (err error) {
+	v.text = text
+	*v.span, err = human.ParseSpan(text)
+	return err
+}
+
+func (v *spanValue) String() string { return v.text }
+
+// Type returns the same name as pflag's function flags.
+func (v *spanValue) Type() string { return "func" }
 
 // AddListFlag adds a flag that may be repeated.
 func AddListFlag(cmd *cobra.Command, to *[]string, name, usage string) {

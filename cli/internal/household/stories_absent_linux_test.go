@@ -87,7 +87,7 @@ func TestScriptGetsACommandWhileAContactIsOff(t *testing.T) {
 		w.expectDetour(bob, exitUnreachable, "pin plan.txt#"+short)
 		w.expectDetour(bob, exitUnreachable, "ls Photos/a.jpg")
 		w.expectDetour(bob, exitUnreachable, "pin Photos")
-		w.expect(bob, exitUnreachable, "serve-link talk.mp4", detourPattern.String())
+		w.expect(bob, exitUnreachable, "serve-link talk.mp4 --expire 10m", detourPattern.String(), "--expire 10m")
 		w.expectDetour(bob, exitUnreachable, "get talk.mp4 -o saved.mp4")
 		if got := bob.readFiles()["saved.mp4"]; got != "talk of cat" {
 			t.Errorf("saved.mp4 has %q", got)
