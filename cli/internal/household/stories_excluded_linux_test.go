@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/p2pshare/p2pshare/share/synclab"
+	"golang.org/x/sys/unix"
 )
 
 func (w *world) savePictures(d *device) {
@@ -61,6 +64,31 @@ func TestExclusionReachesAPathThroughASymbolicLink(t *testing.T) {
 	})
 }
 
+func TestExclusionFollowsTheFolderOfItsShare(t *testing.T) {
+	tellStory(t, func(w *world) {
+		synclab.SilenceNotifications(w.t)
+		ann, bob := w.addServer("ann"), w.addServer("bob")
+		w.savePictures(ann)
+		w.expect(ann, exitDone, "add pics/2025 --exclude private --exclude *.raw")
+		w.expect(ann, exitDone, "add pics --watch")
+		var info unix.Statx_t
+		if unix.Statx(unix.AT_FDCWD, ann.dir, 0, unix.STATX_BTIME, &info) != nil || info.Mask&unix.STATX_BTIME == 0 {
+			w.t.Skip("this disk does not record when a folder was created")
+		}
+
+		w.moveFile(ann, "pics/2025", "pics/Rome")
+		time.Sleep(11 * time.Minute)
+		w.expectDownload(bob, "pics", "pics/Rome/beach.jpg", "pics/cover.jpg")
+
+		w.moveFile(ann, "pics", "album")
+		w.expectDownload(bob, w.sendAndShow(ann, "album/Rome", "private/"), "Rome/beach.jpg")
+		w.expectDownload(bob, w.sendAndShow(ann, "album", "Rome/private/"), "album/Rome/beach.jpg", "album/cover.jpg")
+
+		w.refute(w.expect(ann, exitDone, "add album/Rome --drop-restrictions", "4 files"), "left out")
+		w.expect(ann, exitDone, "add album", "5 files")
+	})
+}
+
 func TestPinsLeaveOutWhatAShareAboveExcludes(t *testing.T) {
 	for _, flags := range []string{"", " --sealed --recovery-file words"} {
 		tellStory(t, func(w *world) {
@@ -113,6 +141,6 @@ func TestCommandsNameThePrivateDownloadsThatTheyInclude(t *testing.T) {
 		}
 
 		w.expect(ann, exitDone, "unpin inbox --now")
-		w.expect(ann, exitDone, "pin ./inbox --sealed --recovery-file words --to "+bob.id, named)
+		w.expect(ann, exitDone, "pin ./inbox --sealed --recovery-file words --reader "+bob.id, named)
 	})
 }

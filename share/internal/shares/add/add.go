@@ -89,6 +89,7 @@ func (a *addJob) addPathForUser(ctx context.Context) (_ report.Share, unchangedK
 		a.stopWatching(holder)
 	}
 	a.warnAndLiftRestriction(ctx, s)
+	a.rememberOwnExclusion()
 	a.applyExclusionsToOthers(ctx)
 	if a.options.Watch || a.previous.Watch != nil {
 		a.adder.Watcher.Reload()

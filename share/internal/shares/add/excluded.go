@@ -37,7 +37,7 @@ func (a *addJob) loadExclusions() (err error) {
 
 	isComparison := !a.owner.IsZero() && a.updatedKey != 0 // it asks whether the user has changed a file, not a rule
 	if isComparison {
-		a.rules = exclusion.Restore(a.path, q.Kept)
+		a.rules = exclusion.Restore(a.adder.Catalog, a.path, q.Kept)
 		return nil
 	}
 
@@ -73,7 +73,7 @@ func (ad *Adder) FindOwnExclusion(dir string) (catalog.Exclusion, error) {
 		return e, err
 	}
 
-	ended, err := ad.Catalog.EndedExclusionsAround(dir)
+	ended, err := ad.Catalog.LastExclusionsAround(dir)
 	for _, e := range ended {
 		if e.Dir == dir {
 			return e, nil
@@ -82,12 +82,29 @@ func (ad *Adder) FindOwnExclusion(dir string) (catalog.Exclusion, error) {
 	return catalog.Exclusion{}, err
 }
 
-// rememberExclusion is called before r ends.
+// rememberExclusion is called before r ends, because release 0.4.0 may have added it.
 func (ad *Adder) rememberExclusion(r catalog.Record) error {
 	if e, _ := exclusion.OfShare(r); len(e.Patterns) > 0 {
 		return ad.Catalog.RememberExclusion(e)
 	}
 	return nil
+}
+
+// rememberOwnExclusion is called when the job has published its share.
+func (a *addJob) rememberOwnExclusion() {
+	c := a.adder.Catalog
+	var err error
+	switch {
+	case !a.isDir:
+	case len(a.options.Exclude) > 0:
+		err = c.RememberExclusion(catalog.Exclusion{Dir: a.path, Patterns: a.options.Exclude, Places: a.places})
+	default:
+		err = c.ForgetExclusion(a.path)
+	}
+
+	if err != nil { // only log it, because the path is already shared
+		a.adder.Log.Warn("recording the exclusions of a share failed", "path", a.path, "err", err)
+	}
 }
 
 // hasRecordedExclusions reports whether how has the exclusions that the job has found.

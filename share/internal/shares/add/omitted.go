@@ -24,7 +24,7 @@ func (ad *Adder) ListOmitted(ctx context.Context, r catalog.Record) ([]string, e
 	if own, ok := exclusion.OfShare(r); ok {
 		applied = append(applied, own)
 	}
-	a.rules = exclusion.Restore(r.Path, applied)
+	a.rules = exclusion.Restore(ad.Catalog, r.Path, applied)
 
 	omitted := map[string]bool{}
 	omit := func(local string) {

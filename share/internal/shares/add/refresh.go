@@ -170,11 +170,6 @@ func (a *addJob) warnAndLiftRestriction(ctx context.Context, s report.Share) {
 		a.liftEarlierRestriction(s)
 	}
 	a.warnOptionsDropped()
-	if a.isDir {
-		if err := ad.Catalog.ForgetExclusion(s.Path); err != nil { // only log it, because the path is already shared
-			ad.Log.Warn("removing the exclusions of an earlier share failed", "path", s.Path, "err", err)
-		}
-	}
 	if ad.Access.Widens(report.Share{Scope: report.ScopeOfPins()}, *s.ScopeOfCopies()) && ad.isPinned(s) {
 		a.warnf("add.also_shared", "the same content is also shared with %s through %s", who(report.ScopeOfPins()), "p2pshare pin")
 	}

@@ -43,6 +43,7 @@ func (ad *Adder) Scan(ctx context.Context, path string, files []string, enter fu
 		return result, err
 	}
 
+	a.rememberOwnExclusion()
 	if a.watch != nil && !maps.Equal(a.watch.Ignores, r.Watch.Ignores) {
 		a.applyExclusionsToOthers(ctx)
 	}

@@ -1,18 +1,27 @@
 package catalog
 
 import (
+	"bytes"
 	"encoding/json"
+	"maps"
 	"path/filepath"
 
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"go.etcd.io/bbolt"
 )
 
-// What a share has excluded is remembered after its end. The bucket is created when it is first written:
+// The last exclusion of each directory is also stored apart from its share, so that it is known after the end of the share, and
+// after the directory was renamed. The bucket is created when it is first written:
 //
-//	excluded  path → Exclusion, JSON
+//	excluded  "path" path                    → Exclusion, JSON
+//	          "mark" SHA-256 of a FileMark   → path
 var bucketExcluded = []byte("excluded")
 
-const endedExclusionsMax = 10_000
+const excludedKeysMax = 20_000
+
+func exclusionKeyOfPath(dir string) []byte { return []byte("path" + dir) }
+
+func exclusionKeyOfMark(m FileMark) []byte { return append([]byte("mark"), m.key()...) }
 
 // Exclusion is what the user has excluded from one shared directory. Package exclusion applies it.
 type Exclusion struct {
@@ -35,33 +44,77 @@ type EntryMark struct {
 	Born   int64  `json:"born,omitempty"` // Unix nanoseconds; 0: the disk does not record it
 }
 
-// RememberExclusion records what a share has excluded that is about to end.
+// RememberExclusion records what a share excludes. If that is known already, it does not write.
 func (c *Catalog) RememberExclusion(e Exclusion) error {
 	data, err := json.Marshal(e)
 	if err != nil {
 		return err
 	}
+	entries := map[string][]byte{string(exclusionKeyOfPath(e.Dir)): data}
+	if mark, ok := MarkFile(disk.ResolveExistingLinks(e.Dir)); ok {
+		entries[string(exclusionKeyOfMark(mark))] = []byte(e.Dir)
+	}
 
-	return c.db.Update(func(tx *bbolt.Tx) error {
+	err = c.db.View(func(tx *bbolt.Tx) error {
+		maps.DeleteFunc(entries, func(key string, value []byte) bool {
+			return bytes.Equal(getOptional(tx, bucketExcluded, []byte(key)), value)
+		})
+		return nil
+	})
+	if err != nil || len(entries) == 0 {
+		return err
+	}
+
+	return c.updateBatched(func(tx *bbolt.Tx) error {
 		b, err := tx.CreateBucketIfNotExists(bucketExcluded)
-		if err != nil {
-			return err
+		for key, value := range entries {
+			if err == nil {
+				err = putEvictingRandom(b, []byte(key), value, excludedKeysMax)
+			}
 		}
-		return putEvictingRandom(b, []byte(e.Dir), data, endedExclusionsMax)
+		return err
+	})
+}
+
+// HasExclusions reports whether RememberExclusion has ever recorded one.
+func (c *Catalog) HasExclusions() (bool, error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) { return tx.Bucket(bucketExcluded) != nil, nil })
+}
+
+// ExclusionOfRenamed returns what RememberExclusion has recorded for the directory that is at dir now, under any path. It returns
+// the zero value if there is nothing, or if the disk does not record when the directory was created.
+func (c *Catalog) ExclusionOfRenamed(dir string) (Exclusion, error) {
+	mark, ok := MarkFile(dir)
+	if !ok {
+		return Exclusion{}, nil
+	}
+
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (e Exclusion, _ error) {
+		earlier := getOptional(tx, bucketExcluded, exclusionKeyOfMark(mark))
+		data := getOptional(tx, bucketExcluded, exclusionKeyOfPath(string(earlier)))
+		if data == nil {
+			return e, nil
+		}
+		err := json.Unmarshal(data, &e)
+		return e, err
 	})
 }
 
 // ForgetExclusion deletes what RememberExclusion has recorded for dir. If there is nothing, it does not write.
 func (c *Catalog) ForgetExclusion(dir string) error {
-	isKnown, err := queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) { return getOptional(tx, bucketExcluded, []byte(dir)) != nil, nil })
+	isKnown, err := queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) {
+		return getOptional(tx, bucketExcluded, exclusionKeyOfPath(dir)) != nil, nil
+	})
 	if err != nil || !isKnown {
 		return err
 	}
-	return c.db.Update(func(tx *bbolt.Tx) error { return deleteFromBoundedBucket(tx.Bucket(bucketExcluded), []byte(dir)) })
+	return c.db.Update(func(tx *bbolt.Tx) error {
+		return deleteFromBoundedBucket(tx.Bucket(bucketExcluded), exclusionKeyOfPath(dir))
+	})
 }
 
-// EndedExclusionsAround returns what RememberExclusion has recorded for the directories at, above and below dir.
-func (c *Catalog) EndedExclusionsAround(dir string) ([]Exclusion, error) {
+// LastExclusionsAround returns what RememberExclusion has recorded for the directories at, above and below dir.
+func (c *Catalog) LastExclusionsAround(dir string) ([]Exclusion, error) {
 	return queryInReadTx(c.db, func(tx *bbolt.Tx) (found []Exclusion, _ error) {
 		b := tx.Bucket(bucketExcluded)
 		if b == nil {
@@ -75,9 +128,9 @@ func (c *Catalog) EndedExclusionsAround(dir string) ([]Exclusion, error) {
 			}
 		}
 		for path, below := dir, ""; path != below; path, below = filepath.Dir(path), path {
-			add(b.Get([]byte(path)))
+			add(b.Get(exclusionKeyOfPath(path)))
 		}
-		for _, data := range entriesWithPrefix(b, []byte(dir+string(filepath.Separator))) {
+		for _, data := range entriesWithPrefix(b, exclusionKeyOfPath(dir+string(filepath.Separator))) {
 			add(data)
 		}
 		return found, nil

@@ -34,11 +34,12 @@ type Rules struct {
 	inherited []catalog.Exclusion
 	ended     []catalog.Exclusion
 	own       catalog.Exclusion // without patterns, which the walk applies itself
+	renamed   *renamedDirs      // nil: no share has ever had a pattern
 }
 
 // Find returns the rules for a directory, as they are now.
 func Find(c *catalog.Catalog, q Query) (Rules, error) {
-	r := Restore(q.Dir, nil)
+	r := newRules(q.Dir, nil)
 	var present, ended []catalog.Exclusion
 	for _, dir := range r.spellings {
 		records, err := c.RecordsAround(dir)
@@ -51,11 +52,22 @@ func Find(c *catalog.Catalog, q Query) (Rules, error) {
 			}
 		}
 
-		more, err := c.EndedExclusionsAround(dir)
+		more, err := c.LastExclusionsAround(dir)
 		if err != nil {
 			return r, err
 		}
 		ended = append(ended, more...)
+	}
+
+	r.renamed = newRenamedDirs(c, q)
+	for dir, below := r.findOnDisk("."), ""; dir != below; dir, below = filepath.Dir(dir), dir {
+		switch e, binds := r.renamed.find(dir); {
+		case e.Dir == "":
+		case binds:
+			present = append(present, e)
+		default:
+			ended = append(ended, e)
+		}
 	}
 
 	r.choose(q, present, ended)
@@ -63,7 +75,13 @@ func Find(c *catalog.Catalog, q Query) (Rules, error) {
 }
 
 // Restore returns the rules under which a record was made. inherited is a result of Rules.ListInherited.
-func Restore(dir string, inherited []catalog.Exclusion) Rules {
+func Restore(c *catalog.Catalog, dir string, inherited []catalog.Exclusion) Rules {
+	r := newRules(dir, inherited)
+	r.renamed = newRenamedDirs(c, Query{Dir: dir, Kept: inherited})
+	return r
+}
+
+func newRules(dir string, inherited []catalog.Exclusion) Rules {
 	return Rules{spellings: slices.Compact([]string{dir, disk.ResolveExistingLinks(dir)}), inherited: inherited}
 }
 
@@ -76,7 +94,7 @@ func OfShare(r catalog.Record) (_ catalog.Exclusion, ok bool) {
 	return catalog.Exclusion{Dir: r.Path, Patterns: how.Exclude, Places: how.Places}, true
 }
 
-// choose takes one exclusion for each directory: that of its present share, or else the kept one, or else the ended one.
+// choose takes one exclusion for each directory: that of its present share, or else the kept one, or else the last one.
 func (r *Rules) choose(q Query, present, ended []catalog.Exclusion) {
 	isDecided := map[string]bool{}
 	if q.Own != nil {
@@ -94,8 +112,8 @@ func (r *Rules) choose(q Query, present, ended []catalog.Exclusion) {
 	slices.SortFunc(r.inherited, func(a, b catalog.Exclusion) int { return strings.Compare(a.Dir, b.Dir) })
 
 	for _, e := range ended {
-		isReplacedNow := q.Own != nil && e.Dir == q.Dir
-		if !isDecided[e.Dir] || isReplacedNow {
+		isSame := func(other catalog.Exclusion) bool { return other.Dir == e.Dir }
+		if !slices.ContainsFunc(present, isSame) && !slices.ContainsFunc(q.Kept, isSame) {
 			r.ended = append(r.ended, e)
 		}
 	}
@@ -143,14 +161,33 @@ func (r Rules) ForWalk(found *Findings) disk.Inherited {
 	}
 
 	excluding := slices.Concat(r.compile(movedInside, r.own), r.compile(excludedByShare, r.inherited...))
-	if len(excluding) > 0 {
-		w.Excludes = func(local string, isDir bool) bool { return found.noteFirstMatch(excluding, local, isDir) }
+	ended := r.compile(onceExcluded, r.ended...)
+	if len(excluding)+len(ended) == 0 && r.renamed == nil {
+		return w
 	}
 
-	if ended := r.compile(onceExcluded, r.ended...); len(ended) > 0 {
-		w.NoteIncluded = func(local string, isDir bool) { found.noteFirstMatch(ended, local, isDir) }
+	isRenamed := map[string]bool{}
+	w.Excludes = func(local string, isDir bool) bool {
+		if isDir && !isRenamed[local] { // a walk asks about a directory before its entries
+			switch e, binds := r.renamed.find(r.findOnDisk(local)); {
+			case e.Dir == "":
+			case binds:
+				isRenamed[local] = true
+				excluding = append(excluding, r.compile(excludedByShare, e)...)
+			default:
+				isRenamed[local] = true
+				ended = append(ended, r.compile(onceExcluded, e)...)
+			}
+		}
+		return found.noteFirstMatch(excluding, local, isDir)
 	}
+	w.NoteIncluded = func(local string, isDir bool) { found.noteFirstMatch(ended, local, isDir) }
 	return w
+}
+
+// findOnDisk returns the absolute path of an entry of the walk, without the symbolic links above its root.
+func (r Rules) findOnDisk(local string) string {
+	return filepath.Join(r.spellings[len(r.spellings)-1], filepath.FromSlash(local))
 }
 
 // listDirsAbove returns the directories from the outermost share down to the parent of the root.
@@ -183,7 +220,6 @@ func (r Rules) compile(kind causeKind, list ...catalog.Exclusion) (rules []rule)
 			continue
 		}
 
-		root := r.spellings[len(r.spellings)-1]
 		matchesPattern := disk.NewFilter(e.Dir, e.Patterns)
 		matches := func(local string, isDir bool) bool {
 			inner, isInside := strings.CutPrefix(local, at.fromRoot)
@@ -191,7 +227,7 @@ func (r Rules) compile(kind causeKind, list ...catalog.Exclusion) (rules []rule)
 				return true
 			}
 			return slices.ContainsFunc(e.Places, func(p catalog.Place) bool {
-				return p.Name == path.Base(local) && isAtPlace(p, filepath.Join(root, filepath.FromSlash(local)))
+				return p.Name == path.Base(local) && isAtPlace(p, r.findOnDisk(local))
 			})
 		}
 		rules = append(rules, rule{cause{kind, e.Dir}, matches})

@@ -83,7 +83,7 @@ func TestWhatStaysOutOfADirectory(t *testing.T) {
 		"one outside any share": {dir: "ignoring/b", want: []string{"x", "y"}},
 	} {
 		dir := filepath.Join(top, x.dir)
-		r := Restore(dir, nil)
+		r := newRules(dir, nil)
 		r.choose(Query{Dir: dir, Kept: x.kept}, x.present, x.ended)
 
 		files, keys := walk(t, dir, r)
@@ -107,7 +107,7 @@ func TestNamedEntryStaysOutAfterARename(t *testing.T) {
 	}
 	e.Places = UpdatePlaces(e)
 
-	files, _ := walk(t, dir, Restore(dir, []catalog.Exclusion{e}))
+	files, _ := walk(t, dir, newRules(dir, []catalog.Exclusion{e}))
 	if want := []string{"Rome/open/b", "Rome/x.raw", "other/private/c"}; !slices.Equal(files, want) {
 		t.Errorf("the files are %q, want %q", files, want)
 	}
