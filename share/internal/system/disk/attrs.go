@@ -52,6 +52,7 @@ func AttrsOfOriginal(o names.Original) Attrs {
 //
 // Some files may have no line. A line whose path is not in the listing is ignored, unless it describes a
 // directory (see DirAttrs). The line of a directory has no time, only the mode with which to create the directory.
+// The lines below AttrsRoot describe symbolic links; see package symlinks.
 
 // AttrsRoot is the path that stands for the shared directory itself in its attributes. No listing can contain
 // this name.

@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"os"
 	"path"
 	"path/filepath"
 	"strings"
@@ -52,20 +53,38 @@ func (w *Walker) isReachedWithoutLinks(real string) bool {
 	return err == nil && (w.Hidden || (!strings.HasPrefix(real, ".") && !strings.Contains(real, "/.")))
 }
 
-// isExcludedByRealPath reports whether patterns exclude an entry by its real path. The real path differs from the
-// path in the parameter local if the entry is a link, or is below one.
-func (w *Walker) isExcludedByRealPath(local string, link, dir bool) bool {
-	real := ""
+// findRealPath returns the path without links of an entry that is a link or is below one, otherwise "".
+func (w *Walker) findRealPath(local string, link bool) string {
 	if link {
-		real = w.resolveLinkInRoot(local)
-	} else {
-		for above := path.Dir(local); above != "." && len(w.linked.at) > 0; above = path.Dir(above) {
-			if to, ok := w.linked.at[above]; ok {
-				real = path.Join(to, local[len(above):])
-				break
-			}
+		return w.resolveLinkInRoot(local)
+	}
+	if len(w.linked.at) == 0 {
+		return ""
+	}
+
+	for above := path.Dir(local); above != "."; above = path.Dir(above) {
+		if to, ok := w.linked.at[above]; ok {
+			return path.Join(to, local[len(above):])
 		}
 	}
+	return ""
+}
+
+// isCircle reports whether the entry at local, which has this real path, is a link to one of its parent directories.
+func isCircle(local, real string) bool { return real == "." || strings.HasPrefix(local, real+"/") }
+
+// recordLink adds the link at local to w.Links. in is its directory, and p its path in the listing.
+func (w *Walker) recordLink(in *os.Root, local string, p names.Path) {
+	if w.Links == nil || w.findRealPath(local, false) != "" {
+		return
+	}
+	if target, err := in.Readlink(path.Base(local)); err == nil { // otherwise it has just changed, and counts as a copy
+		w.Links[string(p)] = names.Normalize(filepath.ToSlash(target))
+	}
+}
+
+// isExcludedByRealPath reports whether patterns exclude an entry by the result of findRealPath.
+func (w *Walker) isExcludedByRealPath(local, real string, link, dir bool) bool {
 	if real == "" || real == "." {
 		return false
 	}

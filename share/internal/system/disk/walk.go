@@ -23,6 +23,7 @@ type WalkEntry struct {
 	Path  names.Path // path in the listing
 	Dir   bool       // a directory; Visit gets it only if it is empty, or if Passing is true
 	Link  bool       // a symbolic link; Info describes its target
+	Real  string     // like Local, but without links; empty if Local has none
 	Info  fs.FileInfo
 
 	Passing bool  // a non-empty directory that has an attributes line (see DirAttrs); Visit is called with it before its entries
@@ -66,6 +67,9 @@ type Walker struct {
 	// Disk, if set, is called with each directory where a disk is mounted. It returns an error if a different
 	// disk was mounted there before.
 	Disk func(local string) error
+
+	// Links, if set, gets the targets of the symbolic links that are neither left out nor below another link, by their paths.
+	Links map[string]string
 
 	Ignores *IgnoreFiles // records the ignore files; may be nil
 
@@ -222,15 +226,19 @@ func (w *Walker) decideWhetherToShare(in *os.Root, base, name string, ignored *p
 		return w.omitEntry(local)
 	}
 	info, link, err := w.statInRoot(in, base, name)
+	real := ""
+	if err == nil {
+		real = w.findRealPath(local, link)
+	}
 	switch {
 	case err == errHidden:
 		w.countHidden(local, ignored)
 		return w.omitEntry(local)
 	case err == nil && w.isExcluded(local, info.IsDir(), ignored), err != nil && (w.isExcluded(local, false, ignored) || w.isExcluded(local, true, ignored)):
 		return w.omitEntry(local)
-	case err == nil && w.isExcludedByRealPath(local, link, info.IsDir()):
+	case err == nil && w.isExcludedByRealPath(local, real, link, info.IsDir()):
 		return w.omitEntry(local)
-	case !w.includesEntry(local, info):
+	case !w.includesEntry(local, info) && !isCircle(local, real): // no list of paths has a circle
 		return w.omitEntry(local)
 	case link && err != nil && !mayBeTemporary(err):
 		w.Problem(report.Problem{Path: names.Escape(local), Why: "the symbolic link points outside the folder or to a missing file", Key: "entry.link"})
@@ -260,7 +268,10 @@ func (w *Walker) decideWhetherToShare(in *os.Root, base, name string, ignored *p
 	if w.Inherited.NoteIncluded != nil {
 		w.Inherited.NoteIncluded(local, info.IsDir())
 	}
-	return WalkEntry{Local: local, Path: p, Dir: info.IsDir(), Link: link, Info: compactInfo(info)}, true
+	if link {
+		w.recordLink(in, local, p)
+	}
+	return WalkEntry{Local: local, Path: p, Dir: info.IsDir(), Link: link, Real: real, Info: compactInfo(info)}, true
 }
 
 // includesEntry asks w.Includes. info is nil if the entry can't be read.
