@@ -186,6 +186,8 @@ type Share struct {
 	State State      `json:"state"`
 	Scope Scope      `json:"scope"`
 	Added time.Time  `json:"added"`
+	// LinkedSize is the part of Size that repeats files under the paths of symbolic links. A copy with links does not need it.
+	LinkedSize int64 `json:"linked_size,omitempty"`
 	// Area limits the share to some local networks. Left out: it is served in all.
 	Area Area `json:"area,omitzero"`
 	// Download is true for a download that this peer only passes on, by its ID and its exact name. Only Library.List and
@@ -301,3 +303,12 @@ const (
 
 // Network identifies a closed network without revealing its key. The zero value stands for all open networks.
 type Network string
+
+// SizeWithLinks returns the bytes that a directory takes if its symbolic links are links. It ignores an impossible linkedSize,
+// which may come from another peer.
+func SizeWithLinks(size, linkedSize int64) int64 {
+	if linkedSize < 0 || linkedSize > size {
+		return size
+	}
+	return size - linkedSize
+}

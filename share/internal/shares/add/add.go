@@ -257,6 +257,9 @@ type addJob struct {
 	problemsChanged bool              // true if only the list of problems has changed
 	diskMissing     bool              // true if a disk that was mounted in the directory is missing
 	linked          bool              // true if the walk has followed a symbolic link to a directory in the share
+
+	links    map[string]string // see disk.Walker.Links
+	repeated linkedFiles
 }
 
 // readAndShare reads the file or directory at a.path, and shares it in place of the previous share of this path.

@@ -15,6 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/shares/watch"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/listing"
+	"github.com/p2pshare/p2pshare/share/internal/store/symlinks"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -65,15 +66,41 @@ func (a *addJob) compareDir(ctx context.Context, s *report.Share, root *os.Root)
 	attrs := a.adder.Listings.Compare(a.previous.Attrs)
 	defer list.Close()
 	defer attrs.Close()
+	links := attrs.SkipLinks()
 	if err := a.hashTreeIntoListing(ctx, s, root, list.Lines, attrs.Lines); err != nil {
 		return err
 	}
 	s.ID = a.previous.ID
-	if err := a.checkSameListing(ctx, list, s.ID); err != nil || attrs.Lines.Size() == 0 {
+	if err := a.checkSameListing(ctx, list, s.ID); err != nil {
 		return err
+	}
+	if err := a.checkSameLinks(s, links); err != nil {
+		return err
+	}
+	if attrs.Lines.Size() == 0 && len(links) == 0 {
+		return nil
 	}
 	s.Attrs = a.previous.Attrs
 	return a.checkSameListing(ctx, attrs, s.Attrs)
+}
+
+// checkSameLinks returns catalog.ErrChanged unless the walk has found these links. The listing must be unchanged.
+func (a *addJob) checkSameLinks(s *report.Share, previous []symlinks.Link) error {
+	if len(a.links)+len(previous) == 0 {
+		return nil
+	}
+
+	list, err := a.adder.Listings.Open(a.previous.ID)
+	if err != nil {
+		return catalog.ErrChanged
+	}
+	defer list.Close()
+
+	links, err := selectLinks(s, list, a.links)
+	if err != nil || !slices.Equal(links, previous) {
+		return catalog.ErrChanged
+	}
+	return nil
 }
 
 // checkSameListing returns catalog.ErrChanged if list differs from the previous share's listing with this ID, or if the stored

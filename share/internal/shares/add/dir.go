@@ -25,6 +25,8 @@ import (
 type treeJob struct {
 	entry  disk.WalkEntry
 	result chan treeResult // capacity 1
+	// earlier has other local paths of the same file. If there are any, the job does not go to a hasher.
+	earlier []string
 }
 
 type treeResult struct {
@@ -68,6 +70,18 @@ func (a *addJob) hashDir(ctx context.Context, s *report.Share) error {
 		return err
 	}
 
+	if len(a.links) > 0 {
+		plain := attrs
+		attrs, err = a.adder.Listings.Create()
+		if err != nil {
+			return err
+		}
+		defer attrs.Discard()
+		if err := writeLinks(s, list, plain, attrs, a.links); err != nil {
+			return err
+		}
+	}
+
 	s.ID, err = a.storeListing(ctx, list)
 	if err == nil && attrs.Size() > 0 {
 		s.Attrs, err = a.storeListing(ctx, attrs)
@@ -82,6 +96,8 @@ func (a *addJob) hashTreeIntoListing(ctx context.Context, s *report.Share, root 
 	if info, err := disk.StatIn(root, "."); err == nil {
 		attrs.BeginAttrs(disk.DirAttrs(disk.AttrsRoot, info.Mode()))
 	}
+	a.links = map[string]string{}
+	a.repeated = linkedFiles{}
 	a.ignores = disk.NewIgnoreFiles()
 	if a.limits != nil {
 		maps.Copy(a.ignores.Sizes, a.previous.Watch.Ignores) // the walk does not reach all of them
@@ -102,7 +118,13 @@ func (a *addJob) hashTreeIntoListing(ctx context.Context, s *report.Share, root 
 		})
 	}
 	g.Go(func() error {
+		files := treeOpener{root: root}
+		defer files.close()
 		for j := range ordered {
+			if len(j.earlier) > 0 {
+				f, err := a.hashRepeatedFile(working, &files, j)
+				j.result <- treeResult{file: f, err: err}
+			}
 			if err := a.writeListingEntry(working, s, list, attrs, j); err != nil {
 				return err
 			}
@@ -230,6 +252,7 @@ func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, jobs, o
 	}
 	w.Problem = a.reportProblem
 	w.Ignores = a.ignores
+	w.Links = a.links
 	w.Visit = func(e disk.WalkEntry) error { return a.queueEntry(ctx, e, jobs, ordered) }
 	if a.updatedKey != 0 && a.owner.IsZero() { // a comparison must walk as Record has, which keeps nothing
 		w.Keep = func(l disk.UnreadableEntry) (bool, error) { return a.keepPreviousEntries(ctx, ordered, l) }
@@ -269,10 +292,14 @@ func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, jobs, o
 
 // queueEntry passes a file to the hashers, and any entry to the listing.
 func (a *addJob) queueEntry(ctx context.Context, e disk.WalkEntry, jobs, ordered chan<- treeJob) error {
-	j := treeJob{e, make(chan treeResult, 1)}
+	j := treeJob{entry: e, result: make(chan treeResult, 1)}
+	if !e.Dir && !a.compare {
+		j.earlier = a.repeated.listEarlierPaths(e)
+	}
+
 	if e.Dir {
 		j.result <- treeResult{}
-	} else {
+	} else if len(j.earlier) == 0 {
 		a.progress.Expect(e.Info.Size())
 		select {
 		case jobs <- j:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/internal/shares/inuse"
@@ -36,6 +37,9 @@ func (ad *Adder) Measure(ctx context.Context, q Request, visit func(disk.WalkEnt
 			if !e.Dir {
 				s.Size += e.Info.Size()
 				s.Files++
+			}
+			if !e.Dir && e.Real != "" && (a.options.Hidden || !strings.Contains("/"+e.Real, "/.")) {
+				s.LinkedSize += e.Info.Size()
 			}
 			return nil
 		}

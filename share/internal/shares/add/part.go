@@ -154,7 +154,7 @@ func (ad *Adder) makePart(ctx context.Context, s report.Share, chosen selection,
 	if err != nil || len(cut.dropped) == 0 {
 		return err
 	}
-	var files [4]*listing.File
+	var files [5]*listing.File
 	for i := range files {
 		files[i], err = ad.Listings.Create()
 		if err != nil {
@@ -166,6 +166,7 @@ func (ad *Adder) makePart(ctx context.Context, s report.Share, chosen selection,
 	attrs := files[1]
 	emptied := files[2]
 	noAttrs := files[3]
+	withOldLinks := files[4]
 	for _, dir := range cut.emptied {
 		if err := emptied.Write(names.Entry{Path: dir, Kind: names.KindDir}); err != nil {
 			return err
@@ -174,7 +175,14 @@ func (ad *Adder) makePart(ctx context.Context, s report.Share, chosen selection,
 	if _, err := list.Patch(whole, emptied, slices.Sorted(slices.Values(slices.Concat(cut.dropped, cut.emptied)))); err != nil {
 		return err
 	}
-	if err := ad.writeAttrsWithout(attrs, s.Attrs, noAttrs, cut.dropped); err != nil {
+	if err := ad.writeAttrsWithout(withOldLinks, s.Attrs, noAttrs, cut.dropped); err != nil {
+		return err
+	}
+	if err := withOldLinks.Flush(); err != nil {
+		return err
+	}
+	links, _ := listLinksExcept(withOldLinks, func(p names.Path) bool { return chosen.drops(p, false) && chosen.drops(p, true) })
+	if err := writeLinks(&s, list, withOldLinks, attrs, links); err != nil {
 		return err
 	}
 	kept, err := list.Keep(ctx)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/listing"
+	"github.com/p2pshare/p2pshare/share/internal/store/symlinks"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -25,6 +26,7 @@ type previousListing struct {
 	stop  func()
 	at    names.Entry // current entry; empty at the end
 	attrs *listing.AttrsWalk
+	links []symlinks.Link
 }
 
 func (a *addJob) openPreviousListing() (*previousListing, error) {
@@ -35,6 +37,7 @@ func (a *addJob) openPreviousListing() (*previousListing, error) {
 	e := &previousListing{files: []*listing.File{list}, attrs: listing.WalkAttrs(nil)}
 	if attrs, err := a.adder.Listings.Open(a.previous.Attrs); err == nil {
 		e.files, e.attrs = append(e.files, attrs), listing.WalkAttrs(attrs)
+		e.links = attrs.Links()
 	}
 	e.next, e.stop = iter.Pull2(list.Entries())
 	return e, e.readNextEntry()
@@ -86,6 +89,9 @@ func (a *addJob) keepPreviousEntries(ctx context.Context, ordered chan<- treeJob
 	if err != nil {
 		return false, err
 	}
+	if len(entries) > 0 {
+		a.keepPreviousLinks(l)
+	}
 	for _, e := range entries {
 		r := treeResult{kept: &e, attrs: a.previousListing.attrs.Of(e.Path)}
 		if e.Kind == names.KindFile {
@@ -94,7 +100,7 @@ func (a *addJob) keepPreviousEntries(ctx context.Context, ordered chan<- treeJob
 				return false, err
 			}
 		}
-		j := treeJob{disk.WalkEntry{Path: e.Path}, make(chan treeResult, 1)}
+		j := treeJob{entry: disk.WalkEntry{Path: e.Path}, result: make(chan treeResult, 1)}
 		j.result <- r
 		select {
 		case ordered <- j:

@@ -145,6 +145,18 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 	if err := files[3].PatchAttrs(attrs, files[1], a.limits.lines); err != nil {
 		return s, err
 	}
+	s.LinkedSize = old.LinkedSize
+	if links := a.reviseLinks(attrs); links != nil {
+		patched := files[3]
+		files[3], err = listings.Create()
+		if err != nil {
+			return s, err
+		}
+		defer files[3].Discard()
+		if err := writeLinks(&s, files[2], patched, files[3], links); err != nil {
+			return s, err
+		}
+	}
 	s.ID, err = a.storeListing(ctx, files[2])
 	if err == nil && files[3].Size() > 0 {
 		s.Attrs, err = a.storeListing(ctx, files[3])
@@ -163,6 +175,7 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 	r.ID = s.ID
 	r.Attrs = s.Attrs
 	r.Size = s.Size
+	r.LinkedSize = s.LinkedSize
 	r.Files = s.Files
 	r.Added = time.Now().UTC().Truncate(time.Second)
 	r.Watch = a.watch

@@ -20,6 +20,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/shares/add"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/exclusion"
+	"github.com/p2pshare/p2pshare/share/internal/store/symlinks"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -153,6 +154,7 @@ func (j *job) sealDir(path string, info fs.FileInfo, chosen Selection) (seal.Hea
 		Skip: func(local string, _ disk.Identity, dir bool) bool {
 			return dir && node.IsHome(filepath.Join(path, filepath.FromSlash(local)))
 		},
+		Links: map[string]string{},
 		Meant: func(local string) error { return check(local, true) },
 		Visit: func(e disk.WalkEntry) error {
 			if e.Dir {
@@ -184,7 +186,8 @@ func (j *job) sealDir(path string, info fs.FileInfo, chosen Selection) (seal.Hea
 	if err := j.beginProgressAndCheckSpace(total); err != nil {
 		return seal.Head{}, err
 	}
-	encoded := encodeAttrs(attrs)
+	links, _ := symlinks.Publish(entries, w.Links) // the contents are not known yet, so only their sizes are compared
+	encoded := encodeAttrs(append(attrs, symlinks.FormatLines(links)...))
 	j.original = names.Original{Attrs: content.Root(encoded), Hidden: chosen.Hidden}
 	var current string
 	head, err := seal.WriteDir(j.w, entries, encoded, func(p names.Path) (io.ReadCloser, error) {

@@ -1,0 +1,171 @@
+package add
+
+import (
+	"context"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/store/listing"
+	"github.com/p2pshare/p2pshare/share/internal/store/symlinks"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// The symbolic links of a directory get into its attributes when its listing is complete, because a link may only name what is
+// shared. A file is read once, however many links lead to it.
+
+// selectLinks returns the links that go with a listing, and sets s.LinkedSize. found has their targets by their paths.
+func selectLinks(s *report.Share, list *listing.File, found map[string]string) (links []symlinks.Link, _ error) {
+	s.LinkedSize = 0
+	if len(found) == 0 {
+		return nil, nil
+	}
+
+	entries, err := list.LoadEntries()
+	if err != nil {
+		return nil, err
+	}
+	links, s.LinkedSize = symlinks.Publish(entries, found)
+	return links, nil
+}
+
+// writeLinks copies the attributes from to the file to, with the result of selectLinks in place of their links.
+func writeLinks(s *report.Share, list, from, to *listing.File, found map[string]string) error {
+	for _, f := range []*listing.File{list, from} {
+		if err := f.Flush(); err != nil {
+			return err
+		}
+	}
+
+	links, err := selectLinks(s, list, found)
+	if err != nil {
+		return err
+	}
+	return to.ReplaceLinks(from, links)
+}
+
+// listLinksExcept returns the targets of the links in attributes by their paths, and whether drops has left out any.
+func listLinksExcept(attrs *listing.File, drops func(names.Path) bool) (found map[string]string, hasDropped bool) {
+	found = map[string]string{}
+	for _, l := range attrs.Links() {
+		if drops(names.Path(l.Path)) {
+			hasDropped = true
+		} else {
+			found[l.Path] = l.Target
+		}
+	}
+	return found, hasDropped
+}
+
+// reviseLinks returns the links of a directory after a scan of some files, or nil if those in old need no change.
+func (a *addJob) reviseLinks(old *listing.File) map[string]string {
+	found, hadVisited := listLinksExcept(old, func(p names.Path) bool {
+		_, isVisited := slices.BinarySearch(a.limits.lines, p)
+		return isVisited
+	})
+	if !hadVisited && len(a.links) == 0 {
+		return nil
+	}
+	maps.Copy(found, a.links)
+	return found
+}
+
+// keepPreviousLinks keeps the links at and below a path that can't be read now.
+func (a *addJob) keepPreviousLinks(l disk.UnreadableEntry) {
+	for _, link := range a.previousListing.links {
+		isInside := strings.HasPrefix(link.Path+"/", string(l.Path)+"/")
+		if isInside && !l.LeavesOut(names.Entry{Path: names.Path(link.Path), Kind: names.KindDir}) {
+			a.links[link.Path] = link.Target
+		}
+	}
+}
+
+// linkedFiles finds the entries of a walk that are the same file as an earlier one.
+type linkedFiles struct {
+	firstAlias map[string]string // for the walk: the first path with links that has led to a file, by its real path
+
+	// For the goroutine that writes the listing.
+	inBatch map[string]catalog.FileRecord // the first records of addJob.batch, by path
+	indexed int                           // their number
+	batchAt int                           // addJob.recorded when inBatch was made
+}
+
+// listEarlierPaths returns the local paths under which the walk may have visited the file of e already.
+func (f *linkedFiles) listEarlierPaths(e disk.WalkEntry) (earlier []string) {
+	if e.Real == "" {
+		if alias, ok := f.firstAlias[e.Local]; ok {
+			return []string{alias}
+		}
+		return nil
+	}
+
+	if e.Real < e.Local {
+		earlier = append(earlier, e.Real)
+	}
+	if alias, ok := f.firstAlias[e.Real]; ok {
+		return append(earlier, alias)
+	}
+
+	if f.firstAlias == nil {
+		f.firstAlias = map[string]string{}
+	}
+	f.firstAlias[e.Real] = e.Local
+	return earlier
+}
+
+// hashRepeatedFile is hashEntry for a job with earlier paths. All earlier entries must be in the listing.
+func (a *addJob) hashRepeatedFile(ctx context.Context, files *treeOpener, j treeJob) (catalog.HashedFile, error) {
+	now := disk.IdentityOf(j.entry.Info)
+	for _, local := range j.earlier {
+		record, ok, err := a.findNewRecord(filepath.Join(a.path, filepath.FromSlash(local)))
+		if err != nil {
+			return catalog.HashedFile{}, err
+		}
+		if ok && !record.Modified && record.Identity.Size == now.Size && record.Identity.Mtime == now.Mtime {
+			h := catalog.HashedFile{Path: filepath.Join(a.path, filepath.FromSlash(j.entry.Local)), Record: record, Watched: a.watch != nil}
+			return h, a.checkRepeatedFile(&h, now)
+		}
+	}
+
+	a.progress.Expect(now.Size)
+	return a.hashEntry(ctx, files, j.entry)
+}
+
+// checkRepeatedFile checks the restrictions of the file's other path, as hashEntry does.
+func (a *addJob) checkRepeatedFile(h *catalog.HashedFile, now disk.Identity) error {
+	_, isUnchanged, err := a.findUnchangedRecord(h.Path, now)
+	if err != nil {
+		return err
+	}
+	if isUnchanged {
+		return a.checkUnchangedFile(h.Path, now, h)
+	}
+
+	if err := a.checkRestriction(h.Path, now, nil); err != nil {
+		return err
+	}
+	return a.checkRestriction(h.Path, now, h)
+}
+
+// findNewRecord returns what this job has recorded for a path.
+func (a *addJob) findNewRecord(path string) (catalog.FileRecord, bool, error) {
+	f := &a.repeated
+	if f.inBatch == nil || f.batchAt != a.recorded {
+		f.inBatch = map[string]catalog.FileRecord{}
+		f.indexed = 0
+		f.batchAt = a.recorded
+	}
+	for _, h := range a.batch[f.indexed:] {
+		f.inBatch[h.Path] = h.Record
+	}
+	f.indexed = len(a.batch)
+
+	if record, ok := f.inBatch[path]; ok || a.recorded == 0 {
+		return record, ok, nil
+	}
+	return a.adder.Catalog.File(a.key, path)
+}
