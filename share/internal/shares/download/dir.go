@@ -33,10 +33,6 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 	if _, err := at.parent.Lstat(at.base); errors.Is(err, fs.ErrNotExist) { // an existing copy may be nearly complete
 		d.sources.ExpectBytes(ctx, t.Size) // more connections open while the attributes are downloaded
 	}
-	f, err := d.newFolder(c, t, at)
-	if err != nil {
-		return err
-	}
 	// The attributes are downloaded before the files, because the catalog records the modification time of each
 	// saved file, which must not change later.
 	t.ID = c.ID
@@ -47,7 +43,13 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 	if t.Attrs != nil {
 		defer t.Attrs.Discard()
 	}
-	if err := f.saveTree(ctx); err != nil {
+	f, err := d.newFolder(c, t, at)
+	if err != nil {
+		return err
+	}
+	err = f.saveTree(ctx)
+	got.Size = t.Size // without the files behind links
+	if err != nil {
 		return err
 	}
 	f.recordEnd(t.Problems.Count == 0 && len(d.options.Include) == 0)
@@ -79,6 +81,8 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 	r := d.NewRecord(c, *got)
 	r.Key = t.Key
 	r.Attrs = attrs
+	r.Size += t.LinkedSize
+	r.LinkedSize = t.LinkedSize
 	return d.reshareCopy(r, !got.Already, rest)
 }
 

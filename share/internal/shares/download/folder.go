@@ -79,6 +79,11 @@ func (f *folder) findRecord(path string) (catalog.SavedDir, bool) {
 // reviewExisting implements saving.Tree.Review. After an error, nothing has changed.
 func (f *folder) reviewExisting(ctx context.Context) (plan saving.Plan, err error) {
 	saved, recorded := f.findRecord(f.at.path)
+	known := catalog.MergeVersions(saved.Files, saved.Others)
+	found, err := f.tree.Compare(ctx, known, saved.Found, f.options.Force)
+	if err != nil {
+		return plan, err
+	}
 	visibleExtra := ""
 	for local, err := range f.tree.ExtraFiles(ctx, f.files) {
 		if err != nil {
@@ -88,11 +93,6 @@ func (f *folder) reviewExisting(ctx context.Context) (plan saving.Plan, err erro
 		if !saving.IsHidden(local) {
 			visibleExtra = cmp.Or(visibleExtra, local)
 		}
-	}
-	known := catalog.MergeVersions(saved.Files, saved.Others)
-	found, err := f.tree.Compare(ctx, known, saved.Found)
-	if err != nil {
-		return plan, err
 	}
 	hasSavedFiles := found.Equal+len(found.Outdated) > 0
 	isSameDir := saved.Born != 0 && saved.Born == readBirthTime(f.at.path)

@@ -52,8 +52,14 @@ func (t *Tree) run(ctx context.Context) error {
 		return err
 	}
 	defer t.disk.Close()
+	if err := t.planLinks(); err != nil {
+		return err
+	}
 	t.plan, err = t.Review(ctx)
 	if err != nil {
+		return err
+	}
+	if err := t.applyPlanToLinks(); err != nil {
 		return err
 	}
 	if err := t.saveFilesIntoDir(ctx, root); err != nil {
@@ -101,6 +107,9 @@ func (t *Tree) fillAndRenameTempDir(ctx context.Context, temp string, lock *os.F
 		return err
 	}
 	defer t.disk.Close()
+	if err := t.planLinks(); err != nil {
+		return err
+	}
 	if !t.fresh {
 		if err := t.removeUnlistedFiles(ctx, root); err != nil {
 			return err
@@ -114,7 +123,7 @@ func (t *Tree) fillAndRenameTempDir(ctx context.Context, temp string, lock *os.F
 	if err := t.saveFilesIntoDir(ctx, root); err != nil {
 		return err
 	}
-	if t.Problems.Count > 0 && t.Problems.Count == t.Files {
+	if t.hasNoFile {
 		if hasData(root) {
 			return t.noneSavedError() // the next download resumes from the partial data
 		}
@@ -171,6 +180,7 @@ func (t *Tree) NoteDifferences() {
 	if n := t.wrongTimes.Load(); n > 0 {
 		t.job.Note("%d of its files have another modification time, because this disk does not support the original one", n)
 	}
+	t.noteRefusedLinks()
 }
 
 // WasComplete reports whether the directory was complete before the download.

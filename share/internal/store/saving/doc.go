@@ -8,4 +8,5 @@
 // and sealed.go decrypts files that other peers store without being able to read them. seeding.go and
 // oldversion.go take data from other files on this machine. In a directory that exists already,
 // existing.go compares the files, verdict.go decides what may change, and replace.go keeps the replaced files.
+// links.go makes symbolic links, after all files.
 package saving

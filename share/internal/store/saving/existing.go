@@ -14,6 +14,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/store/symlinks"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -35,7 +36,7 @@ type Comparison struct {
 	Obstacle error
 }
 
-// Versions returns the files of the wanted part, including those that the patterns leave out.
+// Versions returns the files and links of the wanted part, including those that the patterns leave out. Set Attrs first.
 func (t *Tree) Versions() (catalog.FileVersions, error) {
 	all := make([]catalog.FileVersion, 0, t.Files)
 	for e, err := range t.listing.Entries() {
@@ -46,24 +47,44 @@ func (t *Tree) Versions() (catalog.FileVersions, error) {
 			all = append(all, catalog.NewFileVersion(relative, e.ID))
 		}
 	}
+	for _, l := range t.listClaimedLinks() {
+		all = append(all, catalog.NewFileVersion(names.Path(l.Path), symlinks.VersionOf(l.Target)))
+	}
 	return catalog.MergeVersions(all), nil
 }
 
 // Compare reads the files in the existing directory that are wanted, several at a time. known has the versions that earlier
-// downloads have saved there, and found those that they have only found. Only Tree.Review may call it.
-func (t *Tree) Compare(ctx context.Context, known, found catalog.FileVersions) (Comparison, error) {
-	t.job.Meter.Begin(report.PhaseVerifying, t.Size)
+// downloads have saved there, and found those that they have only found. force is true if the plan will replace all files
+// that differ. Only Tree.Review may call it.
+func (t *Tree) Compare(ctx context.Context, known, found catalog.FileVersions, force bool) (Comparison, error) {
 	c := Comparison{Outdated: map[string]disk.Identity{}}
+	earlier := earlierVersions{known, found}
+	if err := t.compareLinks(ctx, &c, earlier, force); err != nil {
+		return c, err
+	}
+
+	t.job.Meter.Begin(report.PhaseVerifying, t.Size)
+	t.links.inTheWay = map[string]bool{}
+	finder := &symlinks.Finder{Root: t.root}
 	var mu sync.Mutex // guards c
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(filesParallel)
 	failed := t.forEachWantedEntry(func(e names.Entry, local string) error {
-		if e.Kind != names.KindFile {
+		if link, identity := t.findLinkInTheWay(finder, e, local, earlier); link != "" {
+			mu.Lock()
+			defer mu.Unlock()
+			t.links.inTheWay[link] = true
+			c.Outdated[link] = identity
+			c.Missing = append(c.Missing, local)
+			return nil
+		}
+		if e.Kind != names.KindFile || t.links.Covering(local) != nil {
 			return nil
 		}
 		g.Go(func() error {
 			relative, _ := t.pathInPart(e)
 			id, identity, err := t.identifyFile(ctx, local, func(size int64) bool { return size == e.Size || known.HasPath(relative) })
+			identity, isOutdated := earlier.findOutdated(relative, id, identity)
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
@@ -79,9 +100,7 @@ func (t *Tree) Compare(ctx context.Context, known, found catalog.FileVersions) (
 				if !known.Has(relative, id) {
 					c.Found = append(c.Found, catalog.NewFileVersion(relative, id))
 				}
-			case found.Has(relative, id):
-				c.Outdated[local] = disk.Identity{}
-			case known.Has(relative, id):
+			case isOutdated:
 				c.Outdated[local] = identity
 			default:
 				c.Different = append(c.Different, local)
@@ -96,12 +115,16 @@ func (t *Tree) Compare(ctx context.Context, known, found catalog.FileVersions) (
 	return c, err
 }
 
-// identifyFile returns the content ID of an existing file. The ID is zero for a link, for a file that is unreadable or being
-// written, and if isWorthReading returns false for the size.
+// identifyFile returns the content ID of an existing file, or the version of a link. The ID is zero for a file that is unreadable
+// or being written, and if isWorthReading returns false for the size.
 func (t *Tree) identifyFile(ctx context.Context, local string, isWorthReading func(size int64) bool) (id content.ID, _ disk.Identity, _ error) {
 	info, err := statTarget(t.root, local)
 	if err != nil {
 		return id, disk.Identity{}, err
+	}
+	if info.Mode()&fs.ModeSymlink != 0 {
+		id, identity := t.identifyLink(local)
+		return id, identity, nil
 	}
 	if !info.Mode().IsRegular() || !isWorthReading(info.Size()) {
 		return id, disk.Identity{}, nil
@@ -122,7 +145,7 @@ func (t *Tree) identifyFile(ctx context.Context, local string, isWorthReading fu
 }
 
 // ExtraFiles yields the local paths of the files in the existing directory that are not part of the download. listed is the
-// result of Versions. Only Tree.Review may call it.
+// result of Versions. Only Tree.Review may call it, after Compare.
 func (t *Tree) ExtraFiles(ctx context.Context, listed catalog.FileVersions) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		renamed := map[string]bool{}
@@ -141,6 +164,7 @@ func (t *Tree) ExtraFiles(ctx context.Context, listed catalog.FileVersions) iter
 				case isMadeByPrograms(path.Base(local)):
 				case unreadable == nil && d.IsDir():
 				case listed.HasPath(names.Path(composed)) || renamed[composed]:
+				case t.links.inTheWay[composed] || t.links.Covering(composed) != nil:
 				case !yield(local, nil):
 					return fs.SkipAll
 				}

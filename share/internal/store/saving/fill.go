@@ -48,10 +48,7 @@ func (t *Tree) saveFilesIntoDir(ctx context.Context, root *os.Root) error {
 	})
 	g.Go(func() error {
 		defer close(t.records)
-		if err := newFiller(t, root, false).run(ctx); err != nil || !t.duplicates.hasRepeated() {
-			return err
-		}
-		return newFiller(t, root, true).run(ctx)
+		return t.saveFilesAndLinks(ctx, root)
 	})
 	err := g.Wait()
 	if (err != nil || t.Problems.Count > 0 || t.Unrecorded) && t.Key != 0 {
@@ -61,6 +58,20 @@ func (t *Tree) saveFilesIntoDir(ctx context.Context, root *os.Root) error {
 		t.Key = 0
 	}
 	return err
+}
+
+func (t *Tree) saveFilesAndLinks(ctx context.Context, root *os.Root) error {
+	if err := newFiller(t, root, false).run(ctx); err != nil {
+		return err
+	}
+	if t.duplicates.hasRepeated() {
+		if err := newFiller(t, root, true).run(ctx); err != nil {
+			return err
+		}
+	}
+
+	t.hasNoFile = t.Problems.Count > 0 && t.Problems.Count == t.Files-t.links.Files
+	return t.makeLinks(ctx)
 }
 
 // FillStore saves only the files that the Store still needs, not all files in the listing. It writes them to
@@ -82,12 +93,19 @@ func (t *Tree) recordSavedFile(ctx context.Context, local string, f catalog.Hash
 	if !existed {
 		t.written++
 	}
+	aliases := t.links.aliases[local]
+	if len(aliases) > 0 {
+		t.links.saved[local] = true
+	}
 	if t.Key == 0 {
 		t.mu.Unlock()
 		return nil
 	}
 	f.Path = filepath.Join(t.Target, filepath.FromSlash(local))
 	t.batch = append(t.batch, f)
+	for _, alias := range aliases {
+		t.batch = append(t.batch, catalog.HashedFile{Path: filepath.Join(t.Target, filepath.FromSlash(alias)), Record: f.Record})
+	}
 	var full []catalog.HashedFile
 	if len(t.batch) >= catalog.BatchMax {
 		full, t.batch = t.batch, nil
@@ -201,11 +219,15 @@ func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) er
 		if !f.secondPass && !strings.HasSuffix("/"+string(e.Path), "/"+local) && local != "." {
 			f.tree.noteRenamedEntry(e.Path, local)
 		}
+		if link := f.tree.links.Covering(local); link != nil {
+			f.made.makeAll(path.Dir(link.Path), modes(e.Path, local)) // after an error, making the link fails
+			return ctx.Err()
+		}
 		if e.Kind == names.KindDir {
 			if f.secondPass {
 				return nil // the directory was created in the first pass
 			}
-			if err := f.made.makeAll(local, modes(e.Path, local)); err != nil {
+			if err := f.made.makeAll(local, modes(e.Path, local)); err != nil && !leadsToDir(f.root, local) {
 				return f.tree.skipFileOrFail(e, err)
 			}
 			return nil
@@ -220,10 +242,10 @@ func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) er
 		if f.secondPass != (twin != "") {
 			return ctx.Err()
 		}
-		if err := f.made.makeAll(path.Dir(local), modes(e.Path, local)); err != nil {
-			return f.tree.skipFileOrFail(e, err)
-		}
 		file := &fetch.SmallFile{Entry: e, Local: local, Twin: twin, Attrs: own}
+		if err := f.made.makeAll(path.Dir(local), modes(e.Path, local)); err != nil {
+			return f.adoptOrSkipFile(ctx, file, err)
+		}
 		if e.Size > content.GroupSize {
 			return f.startLarge(file)
 		}
@@ -237,6 +259,18 @@ func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) er
 		return err
 	}
 	return flush()
+}
+
+// adoptOrSkipFile handles a file whose directory can't be made. If a link of the user is in its place, the file may be behind it.
+func (f *filler) adoptOrSkipFile(ctx context.Context, file *fetch.SmallFile, why error) error {
+	s := f.tree.newFile(f.root, file.Entry, file.Local)
+	s.justRead = true
+	if isThere, _ := s.adoptOrCheckTarget(ctx); !isThere {
+		return f.tree.skipFileOrFail(file.Entry, why)
+	}
+
+	f.tree.job.Meter.Held(s.Size)
+	return f.finishFile(ctx, file, s.Hashed(""), true)
 }
 
 // startSavingIndividually saves a file individually. It waits while filesParallel files are being saved this way.

@@ -27,6 +27,12 @@ func (p *Plan) mayReplace(local string) bool {
 	return isOutdated || p.ReplaceAll
 }
 
+// mayLose reports whether the file at local, which now has this info, need not be set aside before it is replaced.
+func (p *Plan) mayLose(local string, info fs.FileInfo) bool {
+	compared, isOutdated := p.Outdated[local]
+	return isOutdated && !p.KeepOutdated && compared == disk.IdentityOf(info)
+}
+
 func (p *Plan) isEdited(local string) bool {
 	_, found := slices.BinarySearch(p.Edited, local)
 	return found
@@ -58,8 +64,7 @@ func (t *Tree) replaceKeepingOld(ctx context.Context, local string, id content.I
 	if info.IsDir() {
 		return errDirInTheWay(local)
 	}
-	compared, isOutdated := t.plan.Outdated[local]
-	if isOutdated && !t.plan.KeepOutdated && compared == disk.IdentityOf(info) {
+	if t.plan.mayLose(local, info) {
 		return rename()
 	}
 	if t.hasReceived(ctx, local, id) {

@@ -1,7 +1,6 @@
 package saving
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -91,16 +91,28 @@ func (m *dirMaker) makeAll(dir string, mode func(dir string) fs.FileMode) error 
 	return nil
 }
 
-// checkIsDir returns an error unless dir is a directory or a link to one inside root.
+// checkIsDir returns an error unless dir is a directory. A link is none, because a file behind it may also have another path.
 func checkIsDir(root *os.Root, dir string) error {
-	info, err := root.Stat(filepath.FromSlash(dir))
-	if err == nil && !info.IsDir() {
+	info, err := root.Lstat(filepath.FromSlash(dir))
+	switch {
+	case err != nil:
+		return err
+	case osfile.IsLink(info):
+		return LinkInTheWay(dir)
+	case !info.IsDir():
 		return InTheWay(fmt.Sprintf("%s is %s, but a folder is needed there", names.Escape(dir), disk.DescribeMode(info.Mode())))
 	}
-	if err != nil {
-		return cmp.Or(CheckParentLinks(root, dir+"/"), err)
-	}
 	return nil
+}
+
+func leadsToDir(root *os.Root, local string) bool {
+	info, err := root.Stat(filepath.FromSlash(local))
+	return err == nil && info.IsDir()
+}
+
+// LinkInTheWay returns the error for a symbolic link through which something would have to be written.
+func LinkInTheWay(link string) error {
+	return InTheWay(names.Escape(link) + " is a symbolic link to another place, but a folder is needed there")
 }
 
 // CheckParentLinks returns an error if a parent directory of name is a symbolic link that leads out of root, because
@@ -118,7 +130,7 @@ func CheckParentLinks(root *os.Root, name string) error {
 			continue
 		}
 		if _, err := root.Stat(filepath.FromSlash(name[:i])); err != nil {
-			return InTheWay(names.Escape(name[:i]) + " is a symbolic link to another place, but a folder is needed there")
+			return LinkInTheWay(name[:i])
 		}
 	}
 	return nil

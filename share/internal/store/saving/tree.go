@@ -24,7 +24,8 @@ import (
 // Tree is a directory to be saved. Survey creates it from a listing, and Save saves it.
 type Tree struct {
 	ID          content.ID    // ID of the listing; set before Save
-	Size, Files int64         // totals of the wanted files
+	Size, Files int64         // totals of the wanted files; after Save, Size lacks LinkedSize
+	LinkedSize  int64         // after Save: bytes of the files that need no copy, because they are behind symbolic links
 	Attrs       *listing.File // attributes of the files and directories; set before Save; nil: none
 	Created     int           // number of files and directories that a new copy has
 	SkipBad     bool          // FillStore reports files that can't be saved in Problems, and saves the others
@@ -54,6 +55,8 @@ type Tree struct {
 	aside      setAsideFiles
 	fresh      bool // the directory is still empty
 	duplicates duplicateFinder
+	links      treeLinks
+	hasNoFile  bool         // all files have failed
 	store      Store        // if set, the files are saved there, and not as a directory
 	wrongTimes atomic.Int64 // number of files whose modification time could not be set
 	renamed    int64        // number of entries whose names this disk does not support
@@ -241,6 +244,9 @@ func (t *Tree) removeUnlistedFiles(ctx context.Context, root *os.Root) error {
 	isDir := map[[sha256.Size]byte]bool{} // keyed by the hash of the path, to save memory if there are millions of entries
 	add := func(local string, dir bool) { isDir[sha256.Sum256([]byte(local))] = dir }
 	err = t.forEachWantedEntry(func(e names.Entry, local string) error {
+		if t.links.Covering(local) != nil {
+			return ctx.Err()
+		}
 		add(local, e.Kind == names.KindDir)
 		if e.Kind == names.KindFile {
 			add(partialName(local), false)
