@@ -27,6 +27,9 @@ type Followed struct {
 	Problems     []Problem `json:"problems,omitempty"`
 	ProblemCount int64     `json:"problem_count,omitempty"` // number of all problems
 
+	// number of the publisher's symbolic links that are copies here, for example because the disk can't store links
+	LinkCopies int64 `json:"link_copies,omitempty"`
+
 	// number of files in .p2pshare-old that may be nowhere else, and so stay until the user moves or deletes them
 	Kept int64 `json:"kept,omitempty"`
 	// the first 20 of those, as paths in the directory; safe for a terminal

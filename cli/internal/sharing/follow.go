@@ -172,6 +172,9 @@ func printFollowed(con *console.Console, f share.Followed) (asText bool) {
 
 // printFilesHere names the files that are not as the publisher has them, and says what the user can do.
 func printFilesHere(con *console.Console, f share.Followed) {
+	if f.LinkCopies > 0 {
+		con.PrintRows(fmt.Sprintf("         symbolic links that were saved as copies: %d", f.LinkCopies))
+	}
 	for _, found := range control.ExamineFollowedFiles(f) {
 		switch {
 		case finding.FollowCopies.Is(found) && f.Copies > 1:

@@ -23,7 +23,9 @@ type VersionDiff struct {
 	Paths []names.Path // of files and empty directories that were added, changed or removed; sorted
 	Dirs  []names.Path // parent directories of removed files that the publisher still has
 	Files int64        // number of files in the publisher's version
-	Size  int64        // their total size
+	Size  int64        // their total size, without LinkedSize
+
+	LinkedFiles, LinkedSize int64 // totals of the files behind symbolic links, which are the same in both versions
 }
 
 // changedPathsMax is the number of changed files from which an update visits all files.

@@ -144,7 +144,7 @@ func (j *job) setStatus(s report.FollowState, problem error) {
 		text = names.Escape(report.ShortError(problem))
 	}
 	j.status = report.Followed{Dir: f.Dir, Name: f.Name, Publisher: f.Publisher, Group: f.Group, Files: f.Files, Size: f.Size,
-		Changed: f.Changed, Checked: j.status.Checked, State: s, Problem: text, Err: problem}
+		LinkCopies: f.LinkCopies, Changed: f.Changed, Checked: j.status.Checked, State: s, Problem: text, Err: problem}
 }
 
 func (j *job) wakeUp() { chans.TrySend(j.wake, struct{}{}) }

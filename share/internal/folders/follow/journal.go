@@ -159,10 +159,10 @@ func (u *Update) storeWrittenRecords(ctx context.Context, before map[string]*cat
 func (u *Update) makeUncertainRecords(records map[string]*catalog.FollowedFile, origin catalog.Origin) map[string]*catalog.FollowedFile {
 	doubted := map[string]*catalog.FollowedFile{}
 	for path, w := range records {
-		if _, err := u.Root.Lstat(path); err != nil || w.Dir {
+		if _, err := u.Root.Lstat(path); err != nil || (w.Dir && !w.IsLink()) {
 			continue
 		}
-		if w.Beside == "" {
+		if w.Beside == "" && !w.IsLink() {
 			w = &catalog.FollowedFile{Path: path, Next: cmp.Or(w.Next, w.ID), Origin: max(w.Origin, origin), Asked: w.Asked, Arrived: w.Arrived}
 		}
 		doubted[path] = w

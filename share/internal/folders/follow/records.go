@@ -59,6 +59,9 @@ func (u *Update) recordSaved(t *placing.Target, outboard *content.Outboard, orig
 		u.batch.put = append(u.batch.put, w)
 	}
 	shared := catalog.HashedFile{Path: u.absolutePath(t.Local), Record: catalog.FileRecord{ID: t.Entry.ID, Identity: t.Identity}, Outboard: outboard}
+	if _, isLinked := u.links.shared[t.Local]; isLinked {
+		u.links.shared[t.Local] = new(shared.Record)
+	}
 	if u.Changed != nil {
 		u.Shared = append(u.Shared, shared)
 	} else {

@@ -138,6 +138,9 @@ func (u *Update) listRenamed() map[names.Path]string {
 
 // limitEntry limits the copies of one of the publisher's entries.
 func (u *Update) limitEntry(a disk.Attrs, local string) error {
+	if u.links.Covering(local) != nil || u.checkNoLinkInPath(path.Dir(local)) != nil {
+		return nil
+	}
 	if !u.isFile[local] {
 		if isDir, err := u.Modes.now.List.HasDir(a.Path); !isDir || err != nil {
 			return err

@@ -182,6 +182,9 @@ func (s *survey) listUnusual(ctx context.Context) (unusual []string, _ error) {
 		if err = errors.Join(err, ctx.Err()); err != nil {
 			return nil, err
 		}
+		if w.IsLink() {
+			s.countLink(w)
+		}
 		if w.Dir {
 			continue
 		}

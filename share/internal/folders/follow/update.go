@@ -17,6 +17,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/store/listing"
 	"github.com/p2pshare/p2pshare/share/internal/store/losses"
 	"github.com/p2pshare/p2pshare/share/internal/store/saving"
+	"github.com/p2pshare/p2pshare/share/internal/store/symlinks"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -66,6 +67,9 @@ type Update struct {
 	arrived      map[*placing.Target]bool // those that slow downloads have completed
 	isUnfinished bool                     // large files are left to a later update
 
+	links          updateLinks
+	refetchesLinks bool // Record.Refetch at the beginning
+
 	diskModes placing.DiskModes
 	batch     recordBatch
 }
@@ -78,6 +82,7 @@ type Update struct {
 // that are replaced or removed are moved to [disk.OldDir].
 func (u *Update) Run(ctx context.Context) error {
 	u.Old = &u.Record.OldVersions
+	u.refetchesLinks = u.Record.Refetch
 	u.Saved = u.recordSaved
 	u.Flush = u.flushBatch
 	u.Prepare = u.removeDatabaseLogs
@@ -103,12 +108,15 @@ func (u *Update) Run(ctx context.Context) error {
 	if err := u.Catalog.PutFollowed(u.Record); err != nil {
 		return err
 	}
+	if err := u.removeOldLinks(ctx, func(string) bool { return asked == nil }); err != nil {
+		return err
+	}
 	for _, s := range u.gone { // the publisher may restore a file later, so the record must not suggest that the user has deleted the file
 		w := *u.written[s.Path]
 		w.Next = s.ID
 		u.batch.put = append(u.batch.put, w)
 	}
-	for _, step := range []func(context.Context) error{u.flushBatch, u.moveBlockingFiles, u.planFileWrites, u.restrictWrittenFiles, u.recordPlannedWrites, u.MoveLocal} {
+	for _, step := range []func(context.Context) error{u.flushBatch, u.moveBlockingFiles, u.planFileWrites, u.dropTargetsBehindLinks, u.restrictWrittenFiles, u.recordPlannedWrites, u.MoveLocal} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -127,6 +135,9 @@ func (u *Update) Run(ctx context.Context) error {
 		return ctx.Err()
 	}
 	err = cmp.Or(u.setAsideRemovedFiles(ctx, wanted, nil), u.flushBatch(ctx))
+	if err == nil {
+		err = u.makeLinks(ctx, wanted)
+	}
 	if failure != nil {
 		return u.ExplainNoSpace(failure)
 	}
@@ -142,6 +153,11 @@ func (u *Update) restrictWrittenFiles(context.Context) error {
 	var written []string
 	for _, t := range u.Targets {
 		written = append(written, t.Local)
+	}
+	for _, l := range u.links.Links {
+		if _, err := u.Root.Lstat(l.Path); err != nil || u.links.records[l.Path] != nil {
+			written = append(written, l.Path)
+		}
 	}
 	for local, w := range u.written {
 		if !w.Dir && w.Origin != catalog.Users {
@@ -226,7 +242,7 @@ func (u *Update) removeDatabaseLogs(local string) error {
 // loadVersionsAndPlanRemovals loads the records of the files that earlier updates saved, and the list of the
 // publisher's files. It then takes the rights that the publisher has taken, and finds the files that the publisher has removed.
 func (u *Update) loadVersionsAndPlanRemovals(ctx context.Context) error {
-	for _, step := range []func(context.Context) error{u.loadAndReconcileRecords, u.listTargets, u.takeRights} {
+	for _, step := range []func(context.Context) error{u.loadAndReconcileRecords, u.listTargets, u.planLinks, u.takeRights} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -247,6 +263,7 @@ func (u *Update) loadVersionsAndPlanRemovals(ctx context.Context) error {
 
 // listTargets makes a target of each of the publisher's entries. Call it after the records were loaded.
 func (u *Update) listTargets(ctx context.Context) error {
+	u.links.finder = symlinks.Finder{Root: u.Root}
 	u.isFile = map[string]bool{}
 	u.ids = map[content.ID]bool{}
 	u.modes = map[string]fs.FileMode{".": disk.UsualDirMode}
@@ -280,8 +297,8 @@ func (u *Update) listTargets(ctx context.Context) error {
 	}
 	u.has = len(u.isFile)
 	if u.Changed != nil {
-		u.had = int(u.Record.Files)
-		u.has = int(u.Changed.Files)
+		u.had = int(u.Record.Files - u.Changed.LinkedFiles)
+		u.has = int(u.Changed.Files - u.Changed.LinkedFiles)
 		for _, dir := range u.Changed.Dirs {
 			u.modes[string(dir)] = cmp.Or(u.modes[string(dir)], disk.UsualDirMode)
 		}
@@ -338,6 +355,14 @@ func (u *Update) loadAllRecords(ctx context.Context) error {
 // planFileRemoval is called for a file that the publisher no longer has. It adds the file to u.gone, unless the user
 // has edited or deleted the file here.
 func (u *Update) planFileRemoval(ctx context.Context, w *catalog.FollowedFile) error {
+	behindLink := u.checkNoLinkInPath(path.Dir(w.Path))
+	if behindLink != nil && u.links.Covering(w.Path) != nil { // the user has replaced the copy by a link already
+		u.batch.gone = append(u.batch.gone, w.Path)
+		return nil
+	}
+	if behindLink != nil {
+		return u.CollectProblem(w.Path, behindLink)
+	}
 	found, err := u.examineFile(ctx, w.Path, -1, w.ID) // before the file is moved away, setAsideRemovedFile calls CheckUnedited
 	if err != nil {
 		return u.CollectProblem(w.Path, err)

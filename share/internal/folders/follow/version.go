@@ -348,11 +348,18 @@ func (k *followKind) updateChanged(ctx context.Context, m report.Manifest) (u *U
 	if err != nil {
 		return nil, errWhole // also if the listing is invalid, because an update of all files reports that
 	}
+	links, err := k.findUnchangedLinks(u.Changed.Paths)
+	if err != nil {
+		return nil, errWhole
+	}
+	u.Changed.LinkedFiles = links.Files
+	u.Changed.LinkedSize = links.Size
 	if err = k.runUpdate(ctx, u, part); u.Tree == nil || errors.Is(err, errWhole) {
 		return nil, err
 	}
 	u.Tree.Files = u.Changed.Files
 	u.Tree.Size = u.Changed.Size
+	u.Tree.LinkedSize = u.Changed.LinkedSize
 	return u, errors.Join(err, k.reviseShare(context.WithoutCancel(ctx), u))
 }
 
@@ -443,5 +450,7 @@ func (k *followKind) newShareRecord(u *Update, key catalog.Key, path string, att
 	r := k.NewRecord(c, download.Got{Name: c.Name, ID: c.ID, Kind: names.KindDir, Path: path, Size: u.Tree.Size, Files: u.Tree.Files})
 	r.Key = key
 	r.Attrs = attrs
+	r.Size += u.Tree.LinkedSize
+	r.LinkedSize = u.Tree.LinkedSize
 	return r
 }

@@ -27,7 +27,7 @@ func (u *Update) planFileWrites(ctx context.Context) error {
 	for _, t := range all {
 		if t.Entry.Kind == names.KindDir {
 			if w := u.written[t.Local]; w == nil || !w.Dir || u.Record.Refetch { // otherwise the directory exists, or the user has deleted it
-				if err := u.CollectProblem(t.Local, u.MakeDir(t.Local)); err != nil {
+				if err := u.CollectProblem(t.Local, u.makeEmptyDir(t.Local)); err != nil {
 					return err
 				}
 				u.batch.put = append(u.batch.put, catalog.FollowedFile{Path: t.Local, Dir: true})
@@ -88,6 +88,16 @@ func (u *Update) planFileWrites(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+func (u *Update) makeEmptyDir(local string) error {
+	if _, err := u.Root.Stat(local); err == nil {
+		return nil
+	}
+	if err := u.checkNoLinkInPath(local); err != nil {
+		return err
+	}
+	return u.MakeDir(local)
 }
 
 // hasOtherFlagOrTime reports whether the publisher has changed the time of a file, or whether it is executable.

@@ -44,6 +44,8 @@ type Followed struct {
 	Changed time.Time  `json:"changed,omitzero"` // when Version was saved
 	Files   int64      `json:"files,omitempty"`  // number of files in Version
 	Size    int64      `json:"size,omitempty"`   // total size of these files in bytes
+	// LinkCopies is the number of the publisher's symbolic links that are copies here.
+	LinkCopies int64 `json:"link_copies,omitempty"`
 	// Tried is the last version that was found, even if it could not be saved completely.
 	Tried content.ID `json:"tried,omitzero"`
 	// Unfinished is true while some files in the directory may be of a different version than the one in the
@@ -141,8 +143,11 @@ type FollowedFile struct {
 	ID       content.ID    `json:"id,omitzero"`   // the content that was written
 	Next     content.ID    `json:"next,omitzero"` // the content that is about to replace the one in ID; zero: none
 	Identity disk.Identity `json:"identity,omitzero"`
-	Dir      bool          `json:"dir,omitempty"` // true for an empty directory
+	Dir      bool          `json:"dir,omitempty"` // true for an empty directory and for a symbolic link, which have no content
 	Origin   Origin        `json:"origin,omitempty"`
+	// Link and NextLink are like ID and Next, for the target of a symbolic link.
+	Link     string `json:"link,omitempty"`
+	NextLink string `json:"next_link,omitempty"`
 	// Executable and Time are the publisher's attributes with which the file was written; see disk.Attrs.
 	Executable bool  `json:"executable,omitempty"`
 	Time       int64 `json:"time,omitempty"`
@@ -159,6 +164,13 @@ type FollowedFile struct {
 	Arrived losses.Arrival `json:"arrived,omitempty"`
 
 	Path string `json:"-"` // local path in the followed directory, with '/'
+}
+
+func (f *FollowedFile) IsLink() bool { return f.Link != "" || f.NextLink != "" }
+
+// HasTarget reports whether an update has made, or was about to make, a link with this target.
+func (f *FollowedFile) HasTarget(target string) bool {
+	return target != "" && (target == f.Link || target == f.NextLink)
 }
 
 // Origin says who has written a file in a followed directory. Only files that this program has certainly
