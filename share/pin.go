@@ -88,7 +88,7 @@ type Original = names.Original
 // It is for p2pshare itself, and may change.
 func (l *Library) OriginalOf(s Share) Original {
 	if s.Kind == KindDir {
-		return Original{Attrs: s.Attrs, Hidden: RecordsOf(l).OptionsOf(s).Hidden}
+		return Original{Attrs: s.Attrs, LinkedSize: s.LinkedSize, Hidden: RecordsOf(l).OptionsOf(s).Hidden}
 	}
 	info, err := os.Stat(s.Path)
 	if err != nil {

@@ -226,10 +226,10 @@ func measureHere(sh share.Share, followed []share.Followed) (size, lacking int64
 	for _, f := range followed {
 		lacking = f.Missing + f.Awaited
 		if f.Dir == sh.Path && sh.Download && lacking > 0 {
-			return min(sh.Size, f.SizeHere), lacking
+			return min(sh.Size-sh.LinkedSize, f.SizeHere), lacking
 		}
 	}
-	return sh.Size, 0
+	return sh.Size - sh.LinkedSize, 0
 }
 
 // isPublisherAway reports whether an update has failed only because the publisher did not answer.

@@ -21,6 +21,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/report"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -184,7 +185,7 @@ func (n *Neighbor) setShares(shared share.Shared, err error) {
 	}
 	n.Shares = shared.Total
 	for _, sh := range shared.First {
-		n.First = append(n.First, Shared{Name: string(sh.Name), ID: sh.ID, Kind: sh.Kind, Size: sh.Size, Note: sh.Note, Publisher: sh.Publisher, Watched: sh.Watched})
+		n.First = append(n.First, Shared{Name: string(sh.Name), ID: sh.ID, Kind: sh.Kind, Size: report.SizeWithLinks(sh.Size, sh.LinkedSize), Note: sh.Note, Publisher: sh.Publisher, Watched: sh.Watched})
 	}
 }
 

@@ -144,7 +144,7 @@ func (*Removed) Event() string { return "removed" }
 func (*Changed) Event() string { return "changed" }
 
 func NewChanged(c share.Change) *Changed {
-	e := &Changed{Name: c.Share.Name, ID: c.Share.ID, Was: c.Was, Kind: c.Share.Kind, Size: c.Share.Size,
+	e := &Changed{Name: c.Share.Name, ID: c.Share.ID, Was: c.Was, Kind: c.Share.Kind, Size: c.Share.Size - c.Share.LinkedSize,
 		Files: c.Share.Files, Path: c.Share.Path, Hashed: c.Hashed, Moved: c.Moved, Problems: api.ProblemsOf(c.Share)}
 	if c.Err != nil {
 		e.Problem = fault.OneLine(c.Err.Error())
@@ -302,7 +302,7 @@ func (s *Server) describeAdded(ctx context.Context, sh share.Share, announced sh
 		Name:             sh.Name,
 		ID:               sh.ID,
 		Kind:             sh.Kind,
-		Size:             sh.Size,
+		Size:             sh.Size - sh.LinkedSize,
 		Files:            sh.Files,
 		Flags:            s.flagsToFindShare(sh),
 		Announced:        announced,

@@ -8,6 +8,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // A member stops at a command with a field that it does not know, but it stores and ignores an address that it can't parse. So
@@ -63,6 +64,16 @@ func (s *Source) AttrsIDs() (ids []content.ID) {
 		}
 	}
 	return slices.DeleteFunc(ids, content.ID.IsZero)
+}
+
+// SizeWithLinks returns the size of a pin with this source, without the files that repeat behind symbolic links. s may be nil.
+func (s *Source) SizeWithLinks(size int64) int64 {
+	for _, entry := range s.listEntries() {
+		if key, text := cutOriginal(entry); key != "" {
+			return report.SizeWithLinks(size, names.ParseOriginal(text).LinkedSize)
+		}
+	}
+	return size
 }
 
 // WithOriginal returns a source that also has o for a name, unless o is zero. It keeps the other entries of this kind from

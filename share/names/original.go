@@ -3,6 +3,7 @@ package names
 import (
 	"fmt"
 	"io/fs"
+	"strconv"
 	"strings"
 	"time"
 
@@ -16,6 +17,8 @@ type Original struct {
 	Modified time.Time   // of a file, in UTC
 	Attrs    content.ID  // of a directory: ID of the list with the times and modes of its files
 	Hidden   bool        // of a directory: its hidden files were included
+
+	LinkedSize int64 // of a directory: the part of its size that repeats files behind symbolic links
 }
 
 // OriginalFile describes a single file.
@@ -26,13 +29,17 @@ func OriginalFile(info fs.FileInfo) Original {
 const (
 	originalFileFormat = "%o %d.%09d"
 	originalHidden     = "hidden"
+	originalLinked     = " linked="
 )
 
-// String returns "MODE SECONDS.NANOSECONDS" for a file, "ID" or "ID hidden" for a directory, and "" for the zero value.
+// String returns "MODE SECONDS.NANOSECONDS" for a file, "ID" or "ID hidden" for a directory, and "" for the zero value. A
+// directory with links also has "linked=BYTES" at the end.
 func (o Original) String() string {
 	switch {
 	case o == Original{}:
 		return ""
+	case o.LinkedSize > 0:
+		return Original{Attrs: o.Attrs, Hidden: o.Hidden}.String() + originalLinked + strconv.FormatInt(o.LinkedSize, 10)
 	case o.Hidden:
 		return o.Attrs.String() + " " + originalHidden
 	case !o.Attrs.IsZero():
@@ -45,7 +52,11 @@ func (o Original) String() string {
 func ParseOriginal(text string) Original {
 	first, rest, _ := strings.Cut(text, " ")
 	if id, err := content.Parse(first); err == nil {
-		return Original{Attrs: id, Hidden: strings.HasPrefix(rest, originalHidden)}
+		o := Original{Attrs: id, Hidden: strings.HasPrefix(rest, originalHidden)}
+		if _, linked, ok := strings.Cut(text, originalLinked); ok {
+			fmt.Sscan(linked, &o.LinkedSize) // after an error it is unknown
+		}
+		return o
 	}
 	var mode uint32
 	var seconds, nanoseconds int64

@@ -88,6 +88,8 @@ type Manifest struct {
 	Private bool `json:"private,omitempty"`
 	// Executable is true for a single file that its owner may run.
 	Executable bool `json:"executable,omitempty"`
+	// LinkedSize is as in Share. It is only a claim, for lists.
+	LinkedSize int64 `json:"linked_size,omitempty"`
 	// Until is when the publisher removes the share, by its own clock. Left out: never, or the manifest is from an earlier version.
 	Until time.Time `json:"until,omitzero"`
 }

@@ -27,6 +27,8 @@ type Offer struct {
 	Expires time.Time   `json:"expires"`         // time at which the offer expires, by this machine's clock
 	State   OfferState  `json:"state"`
 	Problem string      `json:"problem,omitempty"` // reason why the offer is delayed or has failed
+	// the part of the size that repeats files behind symbolic links; a receiver that can make links does not need it
+	LinkedSize int64 `json:"linked_size,omitempty"`
 	// key of Problem, for programs that show their own messages
 	ProblemKey string `json:"problem_key,omitempty"`
 	// only at the sender: true while its files are still being hashed. The items then have no IDs yet, and
@@ -86,6 +88,8 @@ type OfferItem struct {
 	Private bool `json:"private,omitempty"`
 	// for a file: true if its owner may run it
 	Executable bool `json:"executable,omitempty"`
+	// for a directory: the part of the size that repeats files behind symbolic links
+	LinkedSize int64 `json:"linked_size,omitempty"`
 	// number of files that the item has; left out: none, or unknown
 	Files int64 `json:"file_count,omitempty"`
 	// number of entries that the sender could not include, or no longer has

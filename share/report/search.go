@@ -88,6 +88,8 @@ type Listed struct {
 	Note      string     `json:"note,omitempty"`    // the publisher's note, at most 1 KiB; untrusted text: escape it before showing
 	Watched   *bool      `json:"watched,omitempty"` // for a directory: true if its publisher shares changes automatically; left out: unknown
 
+	LinkedSize int64 `json:"linked_size,omitempty"` // the part of the size that repeats files behind symbolic links
+
 	Dates Dates `json:"-"` // It is for p2pshare itself, and may change.
 }
 

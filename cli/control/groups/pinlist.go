@@ -198,7 +198,7 @@ func withReplacementOrder(ctx context.Context, cl *coord.Client, pins []coord.Pi
 // replica.
 func pinLines(p coord.Pin, holdings map[coord.Peer]coord.Holding, page coord.PinPage, how pinListing) (lines []PinLine) {
 	h := coord.HealthOf(p, holdings)
-	line := PinLine{ID: p.ID, Kind: share.Kind(p.Kind.String()), Size: p.Size, Replicas: p.Replicas, PinState: pinState(h),
+	line := PinLine{ID: p.ID, Kind: share.Kind(p.Kind.String()), Size: p.Source.SizeWithLinks(p.Size), Replicas: p.Replicas, PinState: pinState(h),
 		Copies: []PinCopy{}, Doubted: p.Unproven, Absent: p.Absent, Unknown: p.Unknown, Lack: p.Lack, By: p.By, Index: p.Index, Stale: how.Stale, Cut: page.Cut}
 	remedy, key := coord.SuggestRemedy(p, h, how.idle)
 	line.Remedy = line.Sentences.Add(remedy)

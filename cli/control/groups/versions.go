@@ -14,6 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/report"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -103,6 +104,7 @@ func (s *Server) readPinVersions(ctx context.Context, g coord.Known, cl *coord.C
 	for _, v := range all.List {
 		line := PinVersion{Date: time.UnixMilli(v.At).UTC(), By: v.By, ID: v.ID, Kind: share.Kind(v.Kind.String()), Size: v.Size, Damaged: v.Damaged,
 			Copies: append([]coord.Peer{}, v.Copies...), Current: v.IsCurrent, Incomplete: len(v.Copies) == 0, Leaving: v.IsRemoved, First: v.IsFirst, Sealed: opened[v.ID]}
+		line.Size = report.SizeWithLinks(v.Size, v.ParseOriginal().LinkedSize)
 		if line.Sealed != nil {
 			result.Name = string(line.Sealed.Name)
 		}

@@ -289,16 +289,17 @@ func (ds deliveries) updateProgress(o share.Offer, uploads []share.Upload, now t
 			d.upload = uploads[i].Bytes
 			rate = uploads[i].Rate
 		}
-		got := min(d.earlier+d.upload, o.Size)
+		size := o.Size - o.LinkedSize
+		got := min(d.earlier+d.upload, size)
 		was := d.stalled
-		d.stalled = got < o.Size && now.Sub(d.moved) >= sendingStall
+		d.stalled = got < size && now.Sub(d.moved) >= sendingStall
 		if !d.stalled {
 			p.Phase = PhaseSending
 			p.Rate += rate
 		} else if !was {
 			stalled = append(stalled, t)
 		}
-		p.Total += o.Size
+		p.Total += size
 		p.Done += got
 	}
 	if p.Rate > 0 {
@@ -318,8 +319,8 @@ func receiverDisplayName(t share.OfferTaker) string {
 // is nil if the receiver has received nothing.
 func stoppedDownloadNote(o share.Offer, t share.OfferTaker, d *delivery) *api.Note {
 	at := ""
-	if d != nil && o.Size > 0 {
-		at = fmt.Sprintf(" at %d %%", 100*min(d.earlier+d.upload, o.Size)/o.Size)
+	if size := o.Size - o.LinkedSize; d != nil && size > 0 {
+		at = fmt.Sprintf(" at %d %%", 100*min(d.earlier+d.upload, size)/size)
 	}
 	how := "it can resume the download"
 	if o.Code != "" {

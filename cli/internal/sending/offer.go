@@ -34,9 +34,12 @@ func offerNamesAndSize(o share.Offer) (what, amount string) {
 		amount = fmt.Sprintf(" and %d more", more)
 	}
 	if o.Size > 0 || !slices.ContainsFunc(o.Items, func(item share.OfferItem) bool { return item.Kind == share.KindDir }) { // otherwise the size may be unknown
-		amount += ", " + human.Size(o.Size)
+		amount += ", " + human.Size(o.Size-o.LinkedSize)
 		if o.Count > 1 {
 			amount += " in all"
+		}
+		if asCopies := human.Size(o.Size); asCopies != human.Size(o.Size-o.LinkedSize) { // the receiver agrees to that much
+			amount += " (" + asCopies + " if symbolic links become copies)"
 		}
 	}
 	return strings.Join(named, ", "), amount

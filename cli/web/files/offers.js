@@ -134,7 +134,7 @@ function makeRow(o) {
       o = now
       const open = isOpen(o)
       const lasts = open || o.state === 'left'
-      setText(meta, [o.to && o.state !== 'delivered' && t.to(who(o.to)), o.items?.length && (o.size || !o.hashing) ? size(o.size) : ''].filter(Boolean).join(' · '))
+      setText(meta, [o.to && o.state !== 'delivered' && t.to(who(o.to)), o.items?.length && (o.size || !o.hashing) ? size(sizeWithLinks(o)) : ''].filter(Boolean).join(' · '))
       const taking = (o.takers ?? []).filter(taker => taker.state === 'accepted')
       const states = open ? listOpenStates(o, taking) : listEndStates(o)
       const [status, ...details] = [...states, ...listTerms(o, lasts)]
@@ -221,14 +221,14 @@ function countBytes({ peer, done }) {
  * drawProgress shows the bytes, the rate and the remaining time of the receivers that are downloading, together.
  * @param {HTMLProgressElement} bar
  * @param {HTMLElement} numbers
- * @param {{id: string, size: number}} o
+ * @param {{id: string, size: number, linked_size?: number}} o
  * @param {{peer: string}[]} taking
  */
 function drawProgress(bar, numbers, o, taking) {
-  const total = o.size * taking.length
+  const total = sizeWithLinks(o) * taking.length
   let done = 0, speed = 0
   for (const { peer } of taking) {
-    done += Math.min(o.size, sentBytes.get(o.id + ' ' + peer) ?? 0)
+    done += Math.min(sizeWithLinks(o), sentBytes.get(o.id + ' ' + peer) ?? 0)
     speed += going.find(upload => upload.peer === peer)?.rate ?? 0
   }
   bar.value = done / total || 0
@@ -262,3 +262,11 @@ const showLink = (o, other) => h('div', { class: 'give' }, h('div', {},
   o.link && [field(o.link, t.browserLink), h('p', { class: 'quiet' }, t.linkOnlyNearby)],
   o.web_link && anyBrowser(o.web_link, t.opensOnce),
   h('p', { class: 'row' }, makeQRButton(title(o), o.link ?? o.web_link, o.link ? t.scanToGet : t.opensOnce), other)))
+
+/**
+ * Returns the size of an offer without the files that repeat behind symbolic links.
+ * @param {{size: number, linked_size?: number}} o
+ */
+function sizeWithLinks(o) {
+  return o.size - (o.linked_size ?? 0)
+}

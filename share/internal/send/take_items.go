@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share/internal/send/offer"
 	"github.com/p2pshare/p2pshare/share/internal/shares/download"
 	"github.com/p2pshare/p2pshare/share/internal/store/saving"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
@@ -73,6 +74,7 @@ func (t *offerDownload) downloadItems(ctx context.Context, parallel int, which f
 				return nil
 			}
 			t.setItemBytes(i, item.Size)
+			t.linkedDone += offer.SumLinkedSizes(item)
 			t.countSaved(i, got)
 			t.taken = append(t.taken, got)
 			if t.options.Taken != nil {
@@ -112,10 +114,10 @@ func (t *offerDownload) reportProgress(i int, p report.Progress) {
 	if t.begun && p.Phase != report.PhaseWaiting {
 		p.Phase = report.PhaseFetching
 	}
-	p.Done = t.arrived
-	p.Total = t.total
+	p.Total = t.total - t.linked
+	p.Done = min(t.arrived-t.linkedDone, p.Total) // a disk without links gets more
 	p.ETA = 0
-	p.Rate = t.lately.Rate(time.Now(), t.arrived)
+	p.Rate = t.lately.Rate(time.Now(), t.arrived-t.linkedDone)
 	if p.Rate > 0 {
 		p.ETA = time.Duration(float64(p.Total-p.Done) / float64(p.Rate) * float64(time.Second))
 	}

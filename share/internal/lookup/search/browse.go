@@ -72,7 +72,7 @@ func (r *Searcher) requestSharePage(ctx context.Context, p peer.AddrInfo, b *sha
 	}
 	var page []report.Listed
 	end, err := manifest.Ask(ctx, r.Node, p, wire.MetaRequest{Op: wire.OpList, After: b.cursor, All: b.wantsAll}, func(m report.Manifest, _ node.Envelope, _ manifest.Provenance) error {
-		page = append(page, report.Listed{Name: m.Name, ID: m.ID, Kind: m.Kind, Size: m.Size, Publisher: m.Publisher, Note: m.Note, Watched: m.Watched,
+		page = append(page, report.Listed{Name: m.Name, ID: m.ID, Kind: m.Kind, Size: m.Size, LinkedSize: m.LinkedSize, Publisher: m.Publisher, Note: m.Note, Watched: m.Watched,
 			Dates: report.DatesOf(m)})
 		return nil
 	})

@@ -56,7 +56,7 @@ type peerReport struct {
 func (h *hit) addReport(t peerReport) {
 	m := t.manifest
 	h.Kind = cmp.Or(h.Kind, m.Kind)
-	h.Size = m.Size
+	h.Size = report.SizeWithLinks(m.Size, m.LinkedSize)
 	h.Tier = min(h.Tier, t.tier)
 	if m.Note != "" && (h.Note == "" || t.tier < h.noteTier) {
 		h.Note = m.Note

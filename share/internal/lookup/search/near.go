@@ -145,7 +145,7 @@ func (s *search) matchListed(ctx context.Context, p peer.AddrInfo) (found []repo
 	for _, one := range shared.First {
 		mayHaveDirs = mayHaveDirs || one.Kind == names.KindDir
 		if s.matcher.Match(one.Name, one.Size) {
-			found = append(found, report.Manifest{Name: one.Name, ID: one.ID, Kind: one.Kind, Size: one.Size, Publisher: one.Publisher, Note: one.Note, Watched: one.Watched})
+			found = append(found, report.Manifest{Name: one.Name, ID: one.ID, Kind: one.Kind, Size: one.Size, LinkedSize: one.LinkedSize, Publisher: one.Publisher, Note: one.Note, Watched: one.Watched})
 		}
 	}
 	if mayHaveDirs {

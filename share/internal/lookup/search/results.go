@@ -83,7 +83,7 @@ func (s *search) addGroupHit(pin report.Indexed) {
 	}
 
 	h.Kind = pin.Kind
-	h.Size = pin.Size
+	h.Size = report.SizeWithLinks(pin.Size, pin.Original.LinkedSize)
 	h.Tier = min(h.Tier, report.TierGroups)
 	h.Where = appendIfNew(h.Where, whereGroup+pin.Group)
 	if h.Name == "" {

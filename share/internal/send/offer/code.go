@@ -120,6 +120,7 @@ func (d *Desk) describeOffer(ctx context.Context, o *sentOffer, number string, c
 		if len(items) == o.Count {
 			h.Items = items
 			h.Size = SumSizes(items)
+			h.LinkedSize = SumLinkedSizes(items...)
 		}
 	case <-ctx.Done():
 	}

@@ -83,6 +83,8 @@ type head struct {
 	Receive bool  `json:"receive,omitempty"` // true: a request, so the peer that knows the code sends files
 	Max     int64 `json:"max,omitempty"`     // for a request: number of bytes that are still accepted; 0: any number
 
+	LinkedSize int64 `json:"linked_size,omitempty"` // see report.Offer
+
 	Sync *report.OfferedFolder `json:"sync,omitempty"` // for an invitation to a synced folder
 
 	Sealed string `json:"sealed,omitempty"` // for a sealed offer: its seal.Note
@@ -94,7 +96,7 @@ func newHead(o report.Offer, alias string) *head {
 	if o.Hashing { // its lifetime has not begun
 		now = o.Made
 	}
-	h := &head{ID: o.ID, Alias: alias, Text: o.Text, Life: o.Expires.Sub(now).Seconds(), Count: o.Count, Size: o.Size}
+	h := &head{ID: o.ID, Alias: alias, Text: o.Text, Life: o.Expires.Sub(now).Seconds(), Count: o.Count, Size: o.Size, LinkedSize: o.LinkedSize}
 	if o.Receive {
 		h.Text = requestText
 		h.Receive = true
@@ -144,7 +146,7 @@ func (h *head) parseOffer() (report.Offer, error) {
 		return report.Offer{}, fmt.Errorf("the offer can't be understood: %s", fault)
 	}
 	return report.Offer{ID: h.ID, Sealed: h.Sealed != "", Alias: h.Alias, Text: h.Text, Items: h.Items, Count: h.Count, Size: h.Size, Receive: h.Receive, Max: h.Max, Sync: h.Sync,
-		Made: makeTimestamp(), Expires: time.Now().Add(time.Duration(h.Life * float64(time.Second))).UTC().Round(0), State: report.OfferWaiting}, nil
+		LinkedSize: h.Size - report.SizeWithLinks(h.Size, h.LinkedSize), Made: makeTimestamp(), Expires: time.Now().Add(time.Duration(h.Life * float64(time.Second))).UTC().Round(0), State: report.OfferWaiting}, nil
 }
 
 func whyItemInvalid(item report.OfferItem) string {

@@ -64,6 +64,7 @@ func (d *Desk) Narrow(id string, only []names.Path, items []report.OfferItem) er
 	t.Only = only
 	t.Count = len(items)
 	t.Size = SumSizes(items)
+	t.LinkedSize = SumLinkedSizes(items...)
 	return d.saveOffers()
 }
 

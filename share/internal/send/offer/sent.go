@@ -221,9 +221,18 @@ func (s *sentOffer) setItems(items []report.OfferItem) {
 	s.Items = items[:min(len(items), report.OfferItemsShown)]
 	s.Count = len(items)
 	s.Size = SumSizes(items)
+	s.LinkedSize = SumLinkedSizes(items...)
 	if !s.Hashing {
 		s.fixFileCounts(items)
 	}
+}
+
+// SumLinkedSizes returns the part of SumSizes that repeats files behind symbolic links.
+func SumLinkedSizes(items ...report.OfferItem) (size int64) {
+	for _, item := range items {
+		size += item.Size - report.SizeWithLinks(item.Size, item.LinkedSize)
+	}
+	return size
 }
 
 func SumSizes(items []report.OfferItem) (size int64) {

@@ -61,7 +61,7 @@ func (s *Server) ListNearby(limit int) (report.Shared, error) {
 	page, end, err := s.readPage(catalog.NewestShare, stranger, stranger.Audiences(), false)
 	shared := report.Shared{Total: end.Total, More: end.Next != "" || len(page) > limit}
 	for _, r := range page[:min(len(page), limit)] {
-		shared.First = append(shared.First, report.Listed{Name: r.Name, ID: r.ID, Kind: r.Kind, Size: r.Size, Note: r.Note, Publisher: r.Envelope.Sender})
+		shared.First = append(shared.First, report.Listed{Name: r.Name, ID: r.ID, Kind: r.Kind, Size: r.Size, LinkedSize: r.LinkedSize, Note: r.Note, Publisher: r.Envelope.Sender})
 	}
 	return shared, err
 }

@@ -58,6 +58,7 @@ func New(s report.Share, publisher peer.ID, previous int64, now time.Time) repor
 		ID:         s.ID,
 		Kind:       s.Kind,
 		Size:       s.Size,
+		LinkedSize: s.LinkedSize,
 		Media:      names.MediaOf(s.Name, s.Kind),
 		Publisher:  publisher,
 		Seq:        max(previous+1, now.UnixMilli()),
