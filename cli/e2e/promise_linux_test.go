@@ -46,6 +46,11 @@ var promises = []promise{
 	{"a damaged file is named", namesDamagedFiles, cells{
 		byAdd: tested, bySend: tested, byLink: tested, byFollow: tested, byPin: tested, bySync: tested,
 	}},
+	{"a folder keeps its links", keepsSymbolicLinks, cells{
+		byAdd: tested, bySend: tested, byFollow: tested, byPin: tested,
+		byLink: instead(copiesSymbolicLinks), // programs that unpack archives differ in what they do with links
+		bySync: {reason: "sync names symbolic links, and leaves them where they are"},
+	}},
 }
 
 type promise struct {

@@ -172,10 +172,10 @@ func (s *scene) find(screen, pattern string) string {
 
 func (s *scene) idOf(p *person) string { return s.find(s.mustRun(p, "id"), `12D3\w+`) }
 
-func (s *scene) startDaemon(p *person) *runningDaemon {
+func (s *scene) startDaemon(p *person, flags ...string) *runningDaemon {
 	s.t.Helper()
 	const addr = `addr +(/ip4/10\S+/tcp/\S+)`
-	proc := s.start(p, "daemon")
+	proc := s.start(p, append([]string{"daemon"}, flags...)...)
 	s.awaitText(proc, addr)
 	p.daemon = &runningDaemon{proc, s.find(screenOf(proc), addr)}
 	return p.daemon

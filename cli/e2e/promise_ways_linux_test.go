@@ -56,7 +56,7 @@ const stillRuns = -1
 
 var byAdd = &way{
 	name:          "add",
-	offer:         func(s *scene, flags ...string) offered { return s.offer(`link +(\S+)`, "add", flags) },
+	offer:         func(s *scene, flags ...string) offered { return s.offer(`(?m)^link +(\S+)`, "add", flags) },
 	take:          takeByGet,
 	end:           endByRm,
 	askForMissing: func(s *scene, flags ...string) taken { return s.run(s.bob, append(flags, "get", "missing")...) },
