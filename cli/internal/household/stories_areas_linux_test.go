@@ -1,6 +1,7 @@
 package household
 
 import (
+	"strings"
 	"testing"
 	"time"
 )
@@ -145,5 +146,21 @@ func TestLANOnlyShareIsSuspendedForMembersOfAGroup(t *testing.T) {
 
 		w.carryTo(w.cafe, ann, bob)
 		w.expect(bob, exitNotFound, "get "+id)
+	})
+}
+
+func TestShareForThisNetworkIsNotAnnouncedThroughARelay(t *testing.T) {
+	tellStory(t, func(w *world) {
+		ann, bob := w.addDevice("ann", w.home), w.addServer("bob")
+		w.expect(ann, exitDone, strings.TrimPrefix(w.readJoinLine(openNetwork), "p2pshare "))
+		w.launchDaemon(ann)
+		w.createGroup(ann, bob)
+		time.Sleep(30 * time.Second)
+		w.saveFile(bob, "a.txt", "a")
+		w.expect(bob, exitDone, "add a.txt", "on this network")
+
+		w.carryTo(w.cafe, ann) // Bob reaches her through her relay
+		time.Sleep(30 * time.Second)
+		w.refute(w.awaitEnd(w.launch(ann, "get "+bob.id+"/a.txt")), "saved")
 	})
 }

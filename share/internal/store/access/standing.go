@@ -92,7 +92,8 @@ func (s Situation) ServesNothing() bool { return s.IsPaused && len(s.PassedOn) =
 // AsAnnounced returns r with the restrictions that apply to its announcements now. The result must not be stored.
 func (s Situation) AsAnnounced(r catalog.Record) catalog.Record {
 	switch s.JudgeRecord(r) {
-	case report.StandingServed:
+	case report.StandingServed: // a peer that has only dialled a relay is in the wide DHT as well
+		r.Scope.LANOnly = r.Scope.LANOnly || !r.Area.IsZero()
 	case report.StandingNearby:
 		r.Scope.LANOnly = true
 	default:
