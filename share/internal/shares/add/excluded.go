@@ -176,6 +176,10 @@ func (a *addJob) applyExclusionsTo(ctx context.Context, r catalog.Record) error 
 	if err != nil {
 		return err
 	}
+	if r.Owner.Kind == report.OwnerLink { // a link reads by content ID, so it would still serve an excluded file that has moved
+		taken = append(taken, ad.listMissingFiles(r)...)
+	}
+
 	left := r.Files
 	err = ad.publishWithoutEntries(ctx, r, taken, true, func(part *catalog.Record) { left = part.Files })
 	if err != nil {
@@ -190,6 +194,15 @@ func (a *addJob) applyExclusionsTo(ctx context.Context, r catalog.Record) error 
 		return nil
 	}
 	return ad.Catalog.Amend(r.Key, func(now *catalog.Record) { other.recordExclusions(now.HowAdded()) })
+}
+
+func (ad *Adder) listMissingFiles(r catalog.Record) (paths []string) {
+	for path := range ad.filesAt(r.Key, r.Path) {
+		if isMissing(path) {
+			paths = append(paths, path)
+		}
+	}
+	return paths
 }
 
 func isMissing(path string) bool {

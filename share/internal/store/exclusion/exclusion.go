@@ -2,7 +2,8 @@
 //
 // An exclusion belongs to its path. So the --exclude and the ignore files of a share also apply to a command for a directory
 // inside that share or around it. They never apply to the path of the command itself, because the user has typed that. A record
-// keeps the exclusions under which it was made when their share ends. A new command only names them.
+// keeps the exclusions under which it was made, even if their share ends or drops them, because it may be for other people. A new
+// command only names those of a share that has ended.
 //
 // Find collects the rules, and Rules.ForWalk gives them to a walk. Package disk has the meaning of patterns, and package access
 // decides who may get the files that remain.
@@ -24,7 +25,7 @@ type Query struct {
 	Dir string // absolute
 	// Own, if set, is the exclusion of the share of Dir that is being made. It replaces the recorded one.
 	Own *catalog.Exclusion
-	// Kept has the exclusions under which an earlier version of the same record was made. Those of today replace them.
+	// Kept has the exclusions under which an earlier version of the same record was made. They apply in addition.
 	Kept []catalog.Exclusion
 }
 
@@ -94,22 +95,21 @@ func OfShare(r catalog.Record) (_ catalog.Exclusion, ok bool) {
 	return catalog.Exclusion{Dir: r.Path, Patterns: how.Exclude, Places: how.Places}, true
 }
 
-// choose takes one exclusion for each directory: that of its present share, or else the kept one, or else the last one.
+// choose takes the exclusions of the present shares, and the kept ones that say more. The others have ended.
 func (r *Rules) choose(q Query, present, ended []catalog.Exclusion) {
-	isDecided := map[string]bool{}
 	if q.Own != nil {
 		r.own = catalog.Exclusion{Dir: q.Dir, Places: q.Own.Places}
-		isDecided[q.Dir] = true
 	}
 
 	for _, e := range slices.Concat(present, q.Kept) {
+		isReplaced := q.Own != nil && e.Dir == q.Dir
 		hasIgnoreFilesAbove := r.locate(e.Dir).toRoot != ""
-		if !isDecided[e.Dir] && (len(e.Patterns) > 0 || hasIgnoreFilesAbove) {
+		isCovered := slices.ContainsFunc(r.inherited, func(other catalog.Exclusion) bool { return covers(other, e) })
+		if !isReplaced && !isCovered && (len(e.Patterns) > 0 || hasIgnoreFilesAbove) {
 			r.inherited = append(r.inherited, e)
 		}
-		isDecided[e.Dir] = true
 	}
-	slices.SortFunc(r.inherited, func(a, b catalog.Exclusion) int { return strings.Compare(a.Dir, b.Dir) })
+	slices.SortStableFunc(r.inherited, func(a, b catalog.Exclusion) int { return strings.Compare(a.Dir, b.Dir) })
 
 	for _, e := range ended {
 		isSame := func(other catalog.Exclusion) bool { return other.Dir == e.Dir }
@@ -117,6 +117,12 @@ func (r *Rules) choose(q Query, present, ended []catalog.Exclusion) {
 			r.ended = append(r.ended, e)
 		}
 	}
+}
+
+// covers reports whether a has the directory and all patterns of b.
+func covers(a, b catalog.Exclusion) bool {
+	isMissing := func(pattern string) bool { return !slices.Contains(a.Patterns, pattern) }
+	return a.Dir == b.Dir && !slices.ContainsFunc(b.Patterns, isMissing)
 }
 
 // ListInherited returns what a record must store for Query.Kept and Restore.
