@@ -74,10 +74,15 @@ func (a *addJob) takeOutIfWider(ctx context.Context, owner report.Owner, dir str
 	ad := a.adder
 	return ad.retryWithRecord(ctx, owner, dir, func(r catalog.Record) error {
 		canChange := !access.HasFixedListing(r) && r.HeldBack == s.HeldBack
-		if !canChange || !ad.Access.Widens(r.Share, *s.ScopeOfCopies()) || !ad.hasPath(r.Key, s.Path) {
+		if !canChange || !ad.Access.Widens(r.Share, *s.ScopeOfCopies()) {
 			return nil
 		}
-		if err := ad.publishWithout(ctx, r, s); err != nil {
+		paths, err := ad.listPathsTo(r, s)
+		if err != nil || len(paths) == 0 {
+			return err
+		}
+
+		if err := ad.publishWithout(ctx, r, s, paths); err != nil {
 			return err
 		}
 		if owner.IsZero() {
@@ -89,8 +94,44 @@ func (a *addJob) takeOutIfWider(ctx context.Context, owner report.Owner, dir str
 	})
 }
 
-// publishWithout publishes a new version of the directory old, which lacks the share inner.
-func (ad *Adder) publishWithout(ctx context.Context, old catalog.Record, inner report.Share) error {
+// listPathsTo returns the paths under which the directory r has the share inner, or files of it. Links give a file further paths.
+func (ad *Adder) listPathsTo(r catalog.Record, inner report.Share) (paths []string, _ error) {
+	if ad.hasPath(r.Key, inner.Path) {
+		paths = append(paths, inner.Path)
+	}
+
+	type file struct {
+		id    content.ID
+		inode uint64
+	}
+	isInner := map[file]bool{}
+	shared, _, err := ad.Catalog.ByPath(inner.Path)
+	if err != nil {
+		return nil, err
+	}
+	for f, err := range ad.Catalog.FilesOfShare(shared.Key) {
+		if err != nil {
+			return nil, err
+		}
+		isInner[file{f.ID, f.Identity.Ino}] = f.Identity.Ino != 0
+	}
+
+	isBelow := func(dir, path string) bool { return strings.HasPrefix(path+separator, dir+separator) }
+	for f, err := range ad.Catalog.FilesOfShare(r.Key) {
+		if err != nil {
+			return nil, err
+		}
+		if isInner[file{f.ID, f.Identity.Ino}] && isBelow(r.Path, f.Path) && !isBelow(inner.Path, f.Path) {
+			paths = append(paths, f.Path)
+		}
+	}
+	return paths, nil
+}
+
+const separator = string(filepath.Separator)
+
+// publishWithout publishes a new version of the directory old, which lacks the share inner. paths is a result of listPathsTo.
+func (ad *Adder) publishWithout(ctx context.Context, old catalog.Record, inner report.Share, paths []string) error {
 	local, err := filepath.Rel(old.Path, inner.Path)
 	if err != nil {
 		return err
@@ -99,7 +140,7 @@ func (ad *Adder) publishWithout(ctx context.Context, old catalog.Record, inner r
 	problems := report.Problems{First: slices.Clone(old.Problems), Count: old.ProblemCount}
 	problems.Add(report.ProblemOf(filepath.ToSlash(local), &restrictedError{ad.describeAudience(*inner.ScopeOfCopies())}))
 	keepsEmptied := inner.Kind == names.KindDir // as in a walk, so that the next one finds no change
-	return ad.publishWithoutEntries(ctx, old, []string{inner.Path}, keepsEmptied, func(part *catalog.Record) {
+	return ad.publishWithoutEntries(ctx, old, paths, keepsEmptied, func(part *catalog.Record) {
 		part.Problems = problems.First
 		part.ProblemCount = problems.Count
 		ad.rememberLeftOut(inner.Path)

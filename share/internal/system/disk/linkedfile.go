@@ -106,6 +106,16 @@ func (w *Walker) isExcludedByRealPath(local, real string, link, dir bool) bool {
 	return false
 }
 
+// checkRealPath asks w.Meant about the result of findRealPath. For a link, it also asks about the directories on the way there.
+func (w *Walker) checkRealPath(real string, link bool) error {
+	for at := real; w.Meant != nil && at != "" && at != "."; at = path.Dir(at) {
+		if err := w.Meant(at); err != nil || !link {
+			return err
+		}
+	}
+	return nil
+}
+
 // resolveLinkInRoot returns the target of the link at local, relative to the root. It returns "" if the target can't
 // be read or is outside the root.
 func (w *Walker) resolveLinkInRoot(local string) string {

@@ -55,8 +55,8 @@ type Walker struct {
 	// Keep, if set, is called for an entry that can't be read at the moment. It shares the entries that the
 	// previous version of the share had at this path, and reports whether there were any.
 	Keep func(l UnreadableEntry) (bool, error)
-	// Meant, if set, is called for each directory. It returns an error if the directory must be left out
-	// because it is restricted to fewer people than the share.
+	// Meant, if set, is called for each directory, and for each path that a symbolic link leads to. It returns an error if
+	// the entry must be left out because it is restricted to fewer people than the share.
 	Meant func(local string) error
 
 	Mounted []string // paths where another disk was mounted at the previous walk
@@ -257,6 +257,9 @@ func (w *Walker) decideWhetherToShare(in *os.Root, base, name string, ignored *p
 	p, bad := names.ParsePath(local)
 	if bad == nil && err == nil && info.IsDir() && w.Meant != nil {
 		bad = w.Meant(local)
+	}
+	if bad == nil {
+		bad = w.checkRealPath(real, link)
 	}
 	if bad != nil {
 		w.Problem(report.ProblemOf(local, bad))

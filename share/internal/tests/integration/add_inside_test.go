@@ -141,3 +141,27 @@ func TestRestrictedSourceCompletesAFolderWhosePublicCopyWasEdited(t *testing.T) 
 		t.Errorf("Get = %+v, %v, with the photo %q, want a whole copy that is not seeded", got, err, photo)
 	}
 }
+
+func TestRestrictedFileLeavesAFolderAlsoUnderItsLinks(t *testing.T) {
+	t.Parallel()
+	for _, restricted := range []string{"docs/bank/tax", "docs/bank"} {
+		ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
+		dir := filepath.Dir(ann.Write(t, "docs/menu", []byte("menu")))
+		ann.Write(t, "docs/bank/tax", []byte("tax"))
+		for link, target := range map[string]string{"latest": "bank/tax", "money": "bank"} {
+			err := os.Symlink(filepath.FromSlash(target), filepath.Join(dir, link))
+			if _, unreadable := os.Readlink(filepath.Join(dir, link)); err != nil || unreadable != nil {
+				t.Skip("this disk has no symbolic links")
+			}
+		}
+		ann.Add(t, dir, share.AddOptions{})
+
+		ann.Add(t, filepath.Join(ann.Folder, restricted), share.AddOptions{Scope: share.Scope{Unlisted: true}})
+		if found, err := ann.Lib.Lookup(dir); err != nil || found[0].Files != 1 {
+			t.Errorf("after %s was restricted, the folder is %+v, %v; want 1 file", restricted, found, err)
+		}
+		if s := ann.Add(t, dir, share.AddOptions{}); s.Files != 1 {
+			t.Errorf("added again, the folder has %d files; want 1", s.Files)
+		}
+	}
+}
