@@ -108,6 +108,13 @@ type job struct {
 	original names.Original
 }
 
+// reportProblem records an entry that is left out. A link to a parent directory is in no listing, but the attributes have it.
+func (j *job) reportProblem(p report.Problem) {
+	if p.Why != disk.Circle {
+		j.problems.Add(p)
+	}
+}
+
 // beginProgressAndCheckSpace is called when the total size of the files is known.
 func (j *job) beginProgressAndCheckSpace(size int64) error {
 	j.meter.Begin(report.PhaseHashing, size)
@@ -150,7 +157,7 @@ func (j *job) sealDir(path string, info fs.FileInfo, chosen Selection) (seal.Hea
 		check = func(string, bool) error { return nil }
 	}
 	walked := map[names.Path]disk.WalkEntry{}
-	w := &disk.Walker{Root: root, Hidden: chosen.Hidden, Exclude: excluded, Inherited: chosen.Rules.ForWalk(nil), Problem: j.problems.Add,
+	w := &disk.Walker{Root: root, Hidden: chosen.Hidden, Exclude: excluded, Inherited: chosen.Rules.ForWalk(nil), Problem: j.reportProblem,
 		Skip: func(local string, _ disk.Identity, dir bool) bool {
 			return dir && node.IsHome(filepath.Join(path, filepath.FromSlash(local)))
 		},
