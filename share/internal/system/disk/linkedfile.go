@@ -1,10 +1,12 @@
 package disk
 
 import (
+	"errors"
 	"os"
 	"path"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -114,6 +116,18 @@ func (w *Walker) checkRealPath(real string, link bool) error {
 		}
 	}
 	return nil
+}
+
+// explainUnusableLink returns the problem of a link that os.Root has refused to follow with err.
+func (w *Walker) explainUnusableLink(local string, err error) report.Problem {
+	at := names.Escape(local)
+	switch {
+	case w.resolveLinkInRoot(local) == "":
+		return report.Problem{Path: at, Why: "the symbolic link points outside the folder or to a missing file", Key: "entry.link"}
+	case errors.Is(err, syscall.ELOOP):
+		return report.Problem{Path: at, Why: "the symbolic link begins a chain of more than 8 links", Key: "entry.link_chain"}
+	}
+	return report.Problem{Path: at, Why: "the symbolic link uses an absolute path, or one that leaves the folder and returns", Key: "entry.link_detour"}
 }
 
 // resolveLinkInRoot returns the target of the link at local, relative to the root. It returns "" if the target can't

@@ -241,7 +241,7 @@ func (w *Walker) decideWhetherToShare(in *os.Root, base, name string, ignored *p
 	case !w.includesEntry(local, info) && !isCircle(local, real): // no list of paths has a circle
 		return w.omitEntry(local)
 	case link && err != nil && !mayBeTemporary(err):
-		w.Problem(report.Problem{Path: names.Escape(local), Why: "the symbolic link points outside the folder or to a missing file", Key: "entry.link"})
+		w.Problem(w.explainUnusableLink(local, err))
 		return WalkEntry{}, false
 	case errors.Is(err, fs.ErrNotExist): // deleted since the directory was read
 		return WalkEntry{}, false

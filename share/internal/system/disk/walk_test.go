@@ -201,8 +201,8 @@ func TestWalkFollowsLinksThatStayInside(t *testing.T) {
 	sharetest.Symlink(t, "../e", filepath.Join(dir, "a/around"))
 	// a/around is e, which holds nothing but circles: an empty directory.
 	want := []string{"a/around/", "a/file", "b/up", "chain", "e/", "todir/around/", "todir/file", "tofile"}
-	var warnings []string
-	for _, name := range []string{"out1", "out2", "out3", "out4", "dangling", "self"} {
+	warnings := []string{"left out out4: the symbolic link uses an absolute path, or one that leaves the folder and returns"}
+	for _, name := range []string{"out1", "out2", "out3", "dangling", "self"} {
 		warnings = append(warnings, "left out "+name+": the symbolic link points outside the folder or to a missing file")
 	}
 	for _, name := range []string{"a/around/here", "a/around/up", "e/here", "e/up", "todir/around/here", "todir/around/up"} {
