@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"sync/atomic"
 
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -37,12 +39,13 @@ func (fl *Files) Reread(progress func(report.Progress), size, rate int64) *Rerea
 // Verify reads all files of a share. It returns the number of bytes read, the number of damaged files, and
 // the error of the first damaged file.
 func (fl *Files) Verify(ctx context.Context, s catalog.Record, progress func(report.Progress)) (read, damaged int64, wrong error) {
-	r := fl.Reread(progress, s.Size, 0)
+	r := fl.Reread(progress, s.Size-s.LinkedSize, 0)
+	intact := newIntactFiles(s)
 	for f, err := range fl.Catalog.FilesOfShare(s.Key) {
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return r.End(), damaged, err
 		}
-		if err := r.verifyWholeFile(ctx, f); err != nil {
+		if err := r.verifyWholeFile(ctx, f, intact); err != nil {
 			damaged++
 			wrong = cmp.Or(wrong, err)
 		}
@@ -59,11 +62,12 @@ func (r *Rereader) End() int64 {
 // VerifyShare reads the files of a share, and stops at the first modified one. It reports whether all files are
 // unmodified.
 func (r *Rereader) VerifyShare(ctx context.Context, s catalog.Record) (whole bool, err error) {
+	intact := newIntactFiles(s)
 	for f, err := range r.files.Catalog.FilesOfShare(s.Key) {
 		if err != nil {
 			return false, err
 		}
-		if err := r.verifyWholeFile(ctx, f); err != nil {
+		if err := r.verifyWholeFile(ctx, f, intact); err != nil {
 			return false, ctx.Err()
 		}
 	}
@@ -72,7 +76,7 @@ func (r *Rereader) VerifyShare(ctx context.Context, s catalog.Record) (whole boo
 
 // verifyWholeFile reads and hashes a shared file. If the file was modified, the error is ErrModified, and the file is not
 // served any more.
-func (r *Rereader) verifyWholeFile(ctx context.Context, f catalog.File) error {
+func (r *Rereader) verifyWholeFile(ctx context.Context, f catalog.File, intact intactFiles) error {
 	h, err := r.files.openIfUnchanged(ctx, f, true)
 	if errors.Is(err, report.ErrModified) {
 		return fmt.Errorf("%s: %w", names.Escape(f.Path), err)
@@ -84,9 +88,18 @@ func (r *Rereader) verifyWholeFile(ctx context.Context, f catalog.File) error {
 		return err // the error already names the path
 	}
 	defer h.Close()
+
+	real := intact.findRealPath(f.Path)
+	if id, wasRead := intact[real]; wasRead && id == f.ID {
+		return nil
+	}
+
 	disk.DropFromCache(h.file)
 	id, _, err := disk.Hash(ctx, pacedReader{ctx, r, h.file}, h.Size(), r.pace == nil, func(int) {})
 	if err == nil && id == f.ID {
+		if real != "" {
+			intact[real] = id
+		}
 		return nil
 	}
 	if ctx.Err() != nil {
@@ -100,6 +113,26 @@ func (r *Rereader) verifyWholeFile(ctx context.Context, f catalog.File) error {
 		err = errors.Join(report.ErrModified, r.files.Catalog.UpdateFile(changed))
 	}
 	return fmt.Errorf("%s: %w", names.Escape(f.Path), err)
+}
+
+// intactFiles has the contents of the files that were read, by their paths without symbolic links.
+type intactFiles map[string]content.ID
+
+// newIntactFiles returns nil for a share without links, which would need the memory in vain.
+func newIntactFiles(s catalog.Record) intactFiles {
+	if s.LinkedSize == 0 {
+		return nil
+	}
+	return intactFiles{}
+}
+
+// findRealPath returns the key of a file, or "" if it gets none.
+func (intact intactFiles) findRealPath(path string) string {
+	if intact == nil {
+		return ""
+	}
+	real, _ := filepath.EvalSymlinks(path) // after an error, the file is read again
+	return real
 }
 
 type pacedReader struct {
