@@ -43,6 +43,17 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 	if t.Attrs != nil {
 		defer t.Attrs.Discard()
 	}
+
+	if real := d.findRealTarget(c, t, at); real != "" {
+		parent, err := d.openTargetParent(filepath.Dir(real))
+		if err != nil {
+			return err
+		}
+		at = d.placeTarget(target{base: filepath.Base(real), name: at.name}, parent)
+		defer at.close()
+		got.Path = at.path
+	}
+
 	f, err := d.newFolder(c, t, at)
 	if err != nil {
 		return err

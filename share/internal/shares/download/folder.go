@@ -36,12 +36,16 @@ type folder struct {
 }
 
 func (d *Download) newFolder(c resolve.Candidate, t *saving.Tree, at target) (*folder, error) {
-	origin := catalog.CopyOf{Name: c.Name, Part: d.options.Path, ID: c.ID, Publisher: d.sender, Group: c.Group}
+	files, err := t.Versions()
+	return &folder{Download: d, tree: t, at: at, origin: d.describeOrigin(c, d.options.Path), files: files}, err
+}
+
+func (d *Download) describeOrigin(c resolve.Candidate, part names.Path) catalog.CopyOf {
+	origin := catalog.CopyOf{Name: c.Name, Part: part, ID: c.ID, Publisher: d.sender, Group: c.Group}
 	if OpenManifest(c).ID == c.ID {
 		origin.Publisher = c.Envelope.Sender
 	}
-	files, err := t.Versions()
-	return &folder{Download: d, tree: t, at: at, origin: origin, files: files}, err
+	return origin
 }
 
 // saveTree saves the files. It stores the scope of the copy only if the download may use the target, because the scope would

@@ -85,8 +85,8 @@ func TestCopiesBecomeLinksUnlessTheyAreTheUsers(t *testing.T) {
 	got := bob.mustGet(ann, "app", share.GetOptions{Note: notes.Add})
 	bob.mustHaveLinked("edited/a=mine filled/a=1 filled/b=mine plain>v v/a=1")
 	checkNames(t, "Edited", got.Edited, "edited/a")
-	if lines := notes.About("symbolic links"); !slices.Equal(lines, []string{"symbolic links that were saved as copies: 2"}) {
-		t.Errorf("notes = %q, want one that counts 2 copies", lines)
+	if lines := notes.About("symbolic links"); !slices.Equal(lines, []string{"symbolic links that were saved as copies: 1"}) {
+		t.Errorf("notes = %q, want one that counts only the copy in filled", lines)
 	}
 }
 

@@ -52,15 +52,8 @@ func (d *Download) chooseAndOpenTarget(name names.Name, id content.ID, kind name
 	if err != nil {
 		return at, err
 	}
-	if err := d.Mounts.Check(dir); err != nil {
-		return at, err
-	}
-	root, err := os.OpenRoot(dir)
+	root, err := d.openTargetParent(dir)
 	if err != nil {
-		return at, fmt.Errorf("save in %s: %w", names.Escape(dir), err)
-	}
-	if err := d.CheckOutsideHome(dir); err != nil {
-		root.Close()
 		return at, err
 	}
 	if at.base == "" {
@@ -69,15 +62,50 @@ func (d *Download) chooseAndOpenTarget(name names.Name, id content.ID, kind name
 			d.renamedNote = fmt.Sprintf("%s was saved as %s", names.Escape(string(spelled)), names.Escape(at.base))
 		}
 	}
+	return d.placeTarget(at, root), nil
+}
+
+func (d *Download) openTargetParent(dir string) (*os.Root, error) {
+	if err := d.Mounts.Check(dir); err != nil {
+		return nil, err
+	}
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return nil, fmt.Errorf("save in %s: %w", names.Escape(dir), err)
+	}
+	if err := d.CheckOutsideHome(dir); err != nil {
+		root.Close()
+		return nil, err
+	}
+	return root, nil
+}
+
+// placeTarget completes a target that has its names. Closing it closes root.
+func (d *Download) placeTarget(at target, root *os.Root) target {
 	at.parent = root
-	at.path = filepath.Join(dir, at.base)
+	at.path = filepath.Join(root.Name(), at.base)
 	arrived := d.Access.RecordArrival(at.path, d.Scope)
 	at.close = func() {
 		d.markPrivateEntries(at.path)
 		arrived()
 		root.Close()
 	}
-	return at, nil
+	return at
+}
+
+// findRealTarget returns the directory that at leads to, if at is the publisher's link in an earlier copy of the whole directory.
+// Otherwise it returns "".
+func (d *Download) findRealTarget(c resolve.Candidate, t *saving.Tree, at target) string {
+	whole, isInCopy := strings.CutSuffix(at.path, filepath.FromSlash("/"+string(d.options.Path)))
+	if d.options.Path == "" || !isInCopy {
+		return ""
+	}
+
+	saved, isRecorded := d.Catalog.Saved(whole)
+	if !isRecorded || !saving.IsSameOrigin(saved.CopyOf, d.describeOrigin(c, "")) {
+		return ""
+	}
+	return t.FollowLinkAtPart(whole)
 }
 
 // openDirTarget is chooseAndOpenTarget for the directory c, or for the subdirectory that options.Path selects.

@@ -71,6 +71,7 @@ func (t *Tree) saveFilesAndLinks(ctx context.Context, root *os.Root) error {
 	}
 
 	t.hasNoFile = t.Problems.Count > 0 && t.Problems.Count == t.Files-t.links.Files
+	t.links.copied = t.countCopies()
 	return t.makeLinks(ctx)
 }
 

@@ -22,6 +22,10 @@ type treeLinks struct {
 	entries []names.Entry // all wanted ones; nil if no link is claimed
 	disk    symlinks.Disk
 
+	// selected overrides the patterns, by the paths in the wanted part. See selectBehindExistingLinks.
+	selected map[names.Path]bool
+	copied   int // number of refused links that have a copy in their place
+
 	aliases map[string][]string // the listed paths that lead to a file, by its real path
 	saved   map[string]bool     // guarded by Tree.mu: the keys of aliases that have their content
 
@@ -42,6 +46,25 @@ func (t *Tree) planLinks() error {
 		return nil
 	}
 
+	if err := t.loadWantedEntries(); err != nil {
+		return err
+	}
+	if t.inPlace && len(t.include) > 0 {
+		if err := t.selectBehindExistingLinks(); err != nil {
+			return err
+		}
+	}
+
+	links.claimed = slices.DeleteFunc(links.claimed, func(l symlinks.Link) bool {
+		return !symlinks.IsListed(links.entries, l.Path) && !t.include.matchPath(names.Path(l.Path), true)
+	})
+	links.disk = symlinks.Disk{System: t.system, HasNone: !symlinks.CanMake(t.root, links.claimed)}
+	t.judgeLinks()
+	return nil
+}
+
+func (t *Tree) loadWantedEntries() error {
+	links := &t.links
 	links.entries = nil
 	err := t.forEachWantedEntry(func(e names.Entry, local string) error {
 		e.Path = names.Path(local)
@@ -50,17 +73,8 @@ func (t *Tree) planLinks() error {
 		}
 		return nil
 	})
-	if err != nil {
-		return err
-	}
 	symlinks.SortEntries(links.entries)
-
-	links.claimed = slices.DeleteFunc(links.claimed, func(l symlinks.Link) bool {
-		return !symlinks.IsListed(links.entries, l.Path) && !t.include.matchPath(names.Path(l.Path), true)
-	})
-	links.disk = symlinks.Disk{System: t.system, HasNone: !symlinks.CanMake(t.root, links.claimed)}
-	t.judgeLinks()
-	return nil
+	return err
 }
 
 // judgeLinks applies what is known about the disk, and counts the files that remain to be saved.
@@ -181,9 +195,26 @@ func (t *Tree) removeOldFile(file oldFile) error {
 	return t.aside.replaceFile(t.root, file.local, info, remove)
 }
 
+// countCopies returns how many refused links have something of the publisher in their place, and not only a link or edits.
+func (t *Tree) countCopies() (count int) {
+	finder := symlinks.Finder{Root: t.root}
+	isCopy := func(e names.Entry) bool {
+		local := string(e.Path)
+		_, err := t.root.Lstat(local)
+		return err == nil && !t.plan.isEdited(local) && finder.FindInPath(local) == ""
+	}
+
+	for _, at := range t.links.Copies {
+		if slices.ContainsFunc(symlinks.FindEntries(t.links.entries, at), isCopy) {
+			count++
+		}
+	}
+	return count
+}
+
 // noteRefusedLinks tells the user how many links have not arrived as links.
 func (t *Tree) noteRefusedLinks() {
-	copies := len(t.links.Copies)
+	copies := t.links.copied
 	switch {
 	case t.links.LeftOut > 0:
 		t.job.Note("symbolic links that were saved as copies: %d; left out: %d", copies, t.links.LeftOut)

@@ -157,6 +157,9 @@ func (t *Tree) Contents() (ids []content.ID, err error) {
 // the directory.
 func (t *Tree) wantedPath(e names.Entry) (relative names.Path, wanted bool) {
 	relative, inside := t.pathInPart(e)
+	if isSelected, ok := t.links.selected[relative]; ok {
+		return relative, inside && isSelected
+	}
 	return relative, inside && t.include.matchPath(relative, e.Kind == names.KindDir)
 }
 

@@ -234,7 +234,7 @@ func (j *judgment) checkLink(l Link) *Accepted {
 	}
 
 	accepted := &Accepted{Link: l, Real: end.path, hops: end.hops}
-	listed := findEntries(j.entries, l.Path)
+	listed := FindEntries(j.entries, l.Path)
 	isAltered := end.isAltered
 	matched := 0
 	for _, e := range listed {
@@ -246,13 +246,13 @@ func (j *judgment) checkLink(l Link) *Accepted {
 		isAltered = isAltered || at.isAltered
 		if e.Kind == names.KindFile {
 			accepted.Files = append(accepted.Files, Alias{string(e.Path), at.path})
-			matched += len(findEntries(j.leaves, path.Join(end.path, rest)))
+			matched += len(FindEntries(j.leaves, path.Join(end.path, rest)))
 		}
 	}
 
 	leadsToParent := end.path == "." || strings.HasPrefix(l.Path, end.path+"/")
 	isCircle := leadsToParent && len(listed) == 0
-	showsMore := matched != len(findEntries(j.leaves, end.path))
+	showsMore := matched != len(FindEntries(j.leaves, end.path))
 	if (showsMore && !isCircle) || (isAltered && !j.hasStayingLink(l.Path)) {
 		return nil
 	}
@@ -345,14 +345,14 @@ func (j *judgment) enterName(dir place, name string, depth int) (_ place, ok boo
 }
 
 func (j *judgment) isDir(p string) bool {
-	found := findEntries(j.entries, p)
+	found := FindEntries(j.entries, p)
 	return p == "." || (len(found) > 0 && (found[0].Kind == names.KindDir || string(found[0].Path) != p))
 }
 
 func (j *judgment) summarize(claims []Link, accepted map[string]*Accepted) Verdict {
 	v := Verdict{byPath: accepted}
 	for _, l := range claims {
-		listed := findEntries(j.entries, l.Path)
+		listed := FindEntries(j.entries, l.Path)
 		switch {
 		case accepted[l.Path] != nil:
 			v.Links = append(v.Links, accepted[l.Path])
@@ -372,19 +372,19 @@ func (j *judgment) summarize(claims []Link, accepted map[string]*Accepted) Verdi
 }
 
 // IsListed reports whether the sorted entries have one at or below a path.
-func IsListed(entries []names.Entry, p string) bool { return len(findEntries(entries, p)) > 0 }
+func IsListed(entries []names.Entry, p string) bool { return len(FindEntries(entries, p)) > 0 }
 
 // FindEntry returns the one of the sorted entries that has this path.
 func FindEntry(entries []names.Entry, p string) (names.Entry, bool) {
-	found := findEntries(entries, p)
+	found := FindEntries(entries, p)
 	if len(found) == 0 || string(found[0].Path) != p {
 		return names.Entry{}, false
 	}
 	return found[0], true
 }
 
-// findEntries returns the entry at p, or those below it.
-func findEntries(entries []names.Entry, p string) []names.Entry {
+// FindEntries returns the one of the sorted entries that is at p, or those below it.
+func FindEntries(entries []names.Entry, p string) []names.Entry {
 	if p == "." {
 		return entries
 	}

@@ -109,9 +109,28 @@ func Publish(entries []names.Entry, found map[string]string) (links []Link, link
 	return published, verdict.Size
 }
 
-// ForDownload returns the links below the directory part, which may be empty, as this system would make them there.
+// Resolve returns the path that p stands for, if links has the targets by the paths of the links. It only reads their texts, so
+// the result is a claim like them.
+func Resolve(links map[string]string, p string) string {
+	for range hopsMax {
+		at := findAtOrAbove(links, p)
+		if links[at] == "" {
+			break
+		}
+		p = path.Join(path.Dir(at), links[at], p[len(at):])
+	}
+	return p
+}
+
+// ForDownload returns the links below the directory part, as this system would make them there. part may be empty, or behind a
+// link.
 func ForDownload(links []Link, part names.Path) (inside []Link) {
-	prefix := strings.TrimPrefix(string(part)+"/", "/")
+	targets := map[string]string{}
+	for _, l := range links {
+		targets[l.Path] = l.Target
+	}
+	prefix := strings.TrimPrefix(Resolve(targets, path.Clean(string(part)))+"/", "./")
+
 	for _, l := range links {
 		at, isInside := strings.CutPrefix(l.Path, prefix)
 		if runtime.GOOS == "windows" && l.Target != "" { // its links can't have empty components
