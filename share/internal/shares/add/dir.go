@@ -77,9 +77,10 @@ func (a *addJob) hashDir(ctx context.Context, s *report.Share) error {
 			return err
 		}
 		defer attrs.Discard()
-		if err := writeLinks(s, list, plain, attrs, a.links); err != nil {
+		if err := errors.Join(writeLinks(s, list, plain, attrs, a.links), attrs.Flush()); err != nil {
 			return err
 		}
+		a.warnOfUnlistedLinks(attrs.Links())
 	}
 
 	s.ID, err = a.storeListing(ctx, list)

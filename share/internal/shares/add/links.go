@@ -48,6 +48,21 @@ func writeLinks(s *report.Share, list, from, to *listing.File, found map[string]
 	return to.ReplaceLinks(from, links)
 }
 
+// warnOfUnlistedLinks names the links of the walk that arrive neither as links nor as copies. A listing has no place for a directory
+// with nothing but links to directories, if it is itself reached through a link.
+func (a *addJob) warnOfUnlistedLinks(published []symlinks.Link) {
+	unlisted := maps.Clone(a.links)
+	for _, l := range published {
+		delete(unlisted, l.Path)
+	}
+	maps.DeleteFunc(unlisted, func(at, _ string) bool { return WasLeftOut(report.Share{Problems: a.problems.First}, at) })
+
+	if len(unlisted) > 0 && a.problems.Count <= report.ProblemsMax {
+		first := slices.Min(slices.Collect(maps.Keys(unlisted)))
+		a.warnf("", "symbolic links that can't be kept, and are left out: %d, such as %s", len(unlisted), names.Escape(first))
+	}
+}
+
 // listLinksExcept returns the targets of the links in attributes by their paths, and whether drops has left out any.
 func listLinksExcept(attrs *listing.File, drops func(names.Path) bool) (found map[string]string, hasDropped bool) {
 	found = map[string]string{}

@@ -165,3 +165,22 @@ func TestRestrictedFileLeavesAFolderAlsoUnderItsLinks(t *testing.T) {
 		}
 	}
 }
+
+func TestLinkThatNoListingCanHaveIsNamed(t *testing.T) {
+	t.Parallel()
+	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	dir := filepath.Dir(filepath.Dir(ann.Write(t, "sdk/v1/a", []byte("a"))))
+	for _, link := range [][2]string{{"links/current", "../v1"}, {"only/all", "../links"}} {
+		at := filepath.Join(dir, link[0])
+		err := errors.Join(os.Mkdir(filepath.Dir(at), 0o755), os.Symlink(filepath.FromSlash(link[1]), at))
+		if _, unreadable := os.Readlink(at); err != nil || unreadable != nil {
+			t.Skip("this disk has no symbolic links")
+		}
+	}
+
+	var warnings []string
+	ann.Add(t, dir, share.AddOptions{Warn: func(text string) { warnings = append(warnings, text) }})
+	if len(warnings) != 1 || !strings.HasSuffix(warnings[0], ": 1, such as only/all") {
+		t.Errorf("the warnings are %q; want one about only/all", warnings)
+	}
+}
