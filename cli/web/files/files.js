@@ -209,7 +209,7 @@ export function working(list, name, stop) {
     fail(what, failed, again) {
       atWork.delete(row)
       element.classList.add('unfinished')
-      element.setAttribute('role', 'alert')
+      element.firstElementChild.setAttribute('role', 'alert') // the row itself must stay an item of its list
       bar.hidden = true
       text.className = 'meta bad'
       setText(text, what)
