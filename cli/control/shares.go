@@ -130,7 +130,7 @@ type Removed struct {
 
 	Offers *OffersOfRemoved `json:"offers,omitempty"` // left out: no offer has ended, and none still has it
 	// absolute paths of the shared directories that still have it; left out: there are none
-	StillIn []string `json:"still_in,omitempty"`
+	StillIn *[]string `json:"still_in,omitempty"`
 }
 
 // OffersOfRemoved has the IDs of the offers that included a removed share.
@@ -395,8 +395,11 @@ func (s *Server) removeShare(r *http.Request, req RemoveRequest, out *api.Stream
 	for _, sh := range shares {
 		removed, err := s.cfg.Library.Remove(r.Context(), sh.Path)
 		if len(removed) > 0 {
-			stillIn, _ := s.cfg.Library.FoldersServing(sh.Path) // the removal has succeeded all the same
-			out.Send(&Removed{Name: sh.Name, ID: sh.ID, Path: sh.Path, Offers: s.withdrawFromOffers(r.Context(), sh), StillIn: stillIn})
+			removed := &Removed{Name: sh.Name, ID: sh.ID, Path: sh.Path, Offers: s.withdrawFromOffers(r.Context(), sh)}
+			if stillIn, _ := s.cfg.Library.FoldersServing(sh.Path); len(stillIn) > 0 { // the removal has succeeded all the same
+				removed.StillIn = &stillIn // a pointer keeps Removed comparable
+			}
+			out.Send(removed)
 		}
 		if err != nil && !errors.Is(err, share.ErrNotShared) { // another request may have removed it meanwhile
 			return nil, err

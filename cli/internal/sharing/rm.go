@@ -105,7 +105,7 @@ func newRemoveAttempt(con *console.Console, whats []string) func(context.Context
 				if ok && console.IsDir(r.Path) {
 					dirs[r.Path] = true
 				}
-				if ok && len(r.StillIn) > 0 {
+				if ok && r.StillIn != nil {
 					inFolders = append(inFolders, r)
 				}
 			}
@@ -153,7 +153,7 @@ func noteSharesAround(con *console.Console, removed []*control.Removed, removedD
 		return
 	}
 	for _, r := range removed {
-		for _, dir := range r.StillIn {
+		for _, dir := range *r.StillIn {
 			if !removedDirs[dir] {
 				con.PrintNote("%s is still shared as a part of %s; add that folder again with --exclude, or end its share: p2pshare rm %s",
 					share.Escape(string(r.Name)), con.TildePath(dir), fault.QuoteForShell(dir))
