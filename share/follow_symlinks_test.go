@@ -10,6 +10,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 )
 
@@ -181,6 +182,9 @@ func TestScanOfSingleFilesKeepsLinks(t *testing.T) {
 		sharetest.WriteLinked(t, dir, change)
 		changed := filepath.Join(dir, change[:strings.IndexAny(change, "=>")])
 		scan, err := ann.lib.adder.Scan(t.Context(), dir, []string{changed}, nil, nil)
+		for errors.Is(err, catalog.ErrReplaced) { // the watcher has scanned at the same time
+			scan, err = ann.lib.adder.Scan(t.Context(), dir, []string{changed}, nil, nil)
+		}
 		whole, err2 := other.lib.Add(t.Context(), dir, AddOptions{})
 		if err = errors.Join(err, err2); err != nil {
 			t.Fatal(err)
