@@ -44,7 +44,7 @@ func (w *World) RunRules() {
 	r.checkTextsAreSafe()
 }
 
-// ruleWorld is a World whose people exclude a subfolder.
+// ruleWorld is a World in which devices exclude a subfolder.
 type ruleWorld struct {
 	*World
 	awake []*machine // the others stay off

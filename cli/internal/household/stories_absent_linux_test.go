@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// addSleepingContact adds Ann, whom Bob has saved as a contact and who is off, and Cat, who shares talk.mp4 and Photos.
+// addSleepingContact adds three devices. Ann is Bob's contact, and is off. Cat shares talk.mp4 and Photos.
 func (w *world) addSleepingContact() (ann, bob, cat *device) {
 	ann, bob, cat = w.addServer("ann"), w.addServer("bob"), w.addServer("cat")
 	w.expect(bob, exitDone, "trust "+ann.id+" --as ann")

@@ -37,7 +37,9 @@ func (x *Index) resolveConflict(p names.Path, winner, loser Version) {
 // its edits, although its Was names it.
 func replaces(a, b Version) bool {
 	standsInFor := func(earlier, later Version) bool {
-		return earlier.IsWithdrawn() && !later.GivenUp && IsFile(later.ID) && (later.ID == earlier.Was || later.Was == earlier.Was)
+		isPresentFile := !later.GivenUp && IsFile(later.ID)
+		continuesContent := later.ID == earlier.Was || later.Was == earlier.Was
+		return earlier.IsWithdrawn() && isPresentFile && continuesContent
 	}
 	if standsInFor(a, b) || standsInFor(b, a) {
 		return b.GivenUp
