@@ -378,6 +378,8 @@ func (d *Download) NewJob() *saving.Job {
 		Seeding: d.seeding,
 		Plain:   d.openPlain,
 		Foreign: true,
+
+		IsUnseeded: !d.WillReshare(),
 	}
 
 	// Even a node with node.RoleVisitor shares data while it arrives, so that many such nodes can supply each other.

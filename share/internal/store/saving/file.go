@@ -220,6 +220,7 @@ func (s *File) configurePartial(ctx context.Context, p *partialFile) {
 	p.room = s.Room
 	p.attrs = s.Attrs
 	p.foreign = s.Job.Foreign
+	p.isUnseeded = s.Job.IsUnseeded
 
 	switch {
 	case s.tree != nil:

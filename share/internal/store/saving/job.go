@@ -26,6 +26,8 @@ type Job struct {
 	Foreign bool        // the files come from other people; see disk.MarkForeign
 
 	Seeding *fetch.Seeding // serves what has arrived; may be nil
+	// IsUnseeded means that this peer will not serve the finished files, so they need not stay in the system's cache.
+	IsUnseeded bool
 
 	// Plain returns the bytes of a file that is in a sealed directory, and is therefore not downloaded
 	// itself. Nil: all files are downloaded.

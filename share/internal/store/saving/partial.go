@@ -62,11 +62,13 @@ type partialFile struct {
 	// waiting thread spins. That takes as much processor time as the write.
 	writing sync.Mutex
 
-	large       bool           // the data need not stay in the system's cache; see disk.FillsCache
-	readBack    atomic.Int64   // time of the last read by other downloads or other peers, in nanoseconds since 1970; 0: none
-	writeback   sync.Mutex     // held while the system is told to write to the disk
-	writingBack sync.WaitGroup // running calls of disk.StartWriteback
-	local       *localGroups   // finds the content in other files on this machine; nil: do not search
+	direct      *disk.DirectWriter // nil: the file is small, or its disk takes no direct writes
+	uncached    bool               // the data need not stay in the system's cache; see Job.IsUnseeded and disk.FillsCache
+	readBack    atomic.Int64       // time of the last read by other downloads or other peers, in nanoseconds since 1970; 0: none
+	isUnseeded  bool               // see Job.IsUnseeded
+	writeback   sync.Mutex         // held while the system is told to write to the disk
+	writingBack sync.WaitGroup     // running calls of disk.StartWriteback
+	local       *localGroups       // finds the content in other files on this machine; nil: do not search
 
 	// guardReplace, if set, must call the function that replaces the target; see Tree.replaceKeepingOld.
 	guardReplace func(rename func() error) error
@@ -204,7 +206,7 @@ func (p *partialFile) Prepare(size int64, o *content.Outboard) (*bitfield.Bitfie
 	if err != nil {
 		return nil, err
 	}
-	p.large = disk.FillsCache(size)
+	p.uncached = disk.FillsCache(size) || (p.isUnseeded && size >= directFrom)
 	have := bitfield.New(content.GroupCount(size))
 	if o != nil {
 		p.meter.Begin(report.PhaseVerifying, min(size, info.Size()))
@@ -221,6 +223,9 @@ func (p *partialFile) Prepare(size int64, o *content.Outboard) (*bitfield.Bitfie
 	}
 	if err := p.checkSpaceForRest(size, have.Count()*content.GroupSize); err != nil {
 		return nil, err
+	}
+	if size >= directFrom {
+		p.direct = disk.NewDirectWriter(p.file)
 	}
 	return have, disk.NoSpace(p.file.Truncate(size))
 }
@@ -312,50 +317,13 @@ func forEachPart(ctx context.Context, count int64, fn func(i int64, buf []byte) 
 	return g.Wait()
 }
 
-// Write implements fetch.Sink.
-func (p *partialFile) Write(index int64, data []byte) error {
-	return p.writeAt(data, index*content.GroupSize)
-}
-
-func (p *partialFile) writeAt(data []byte, at int64) error {
-	p.writing.Lock()
-	defer p.writing.Unlock()
-	var err error
-	if p.zeroed || disk.IsHole(p.file, at, at+int64(len(data))) {
-		err = disk.WriteSparse(p.file, data, at)
-	} else {
-		_, err = p.file.WriteAt(data, at)
-	}
-	if err != nil {
-		return disk.NoSpace(err)
-	}
-	n := int64(len(data))
-	if wrote := p.written.Add(n); wrote/writebackEvery > (wrote-n)/writebackEvery && p.writeback.TryLock() {
-		uncache := p.shouldDropCache(time.Now())
-		p.writingBack.Go(func() {
-			defer p.writeback.Unlock()
-			disk.StartWriteback(p.file, uncache)
-		})
-	}
-	return nil
-}
-
-// writebackEvery is the number of bytes after which the system is told to start writing to the disk, so that
-// the final sync is short.
-const writebackEvery = 32 << 20
-
-// cachedAfterRead is how long all data stays in the system's cache after another download or another peer has
-// read from the partial file, because more such reads probably follow.
-const cachedAfterRead = time.Minute
-
-// shouldDropCache reports whether data that is on the disk is removed from the system's cache.
-func (p *partialFile) shouldDropCache(now time.Time) bool {
-	return p.large && now.Sub(time.Unix(0, p.readBack.Load())) > cachedAfterRead
-}
-
 // finishAndRename renames the partial file to the target. If replace is false and a file was created there in the
 // meantime, it returns fs.ErrExist.
 func (p *partialFile) finishAndRename(replace bool) error {
+	if err := p.direct.Close(); err != nil {
+		return err
+	}
+
 	disk.SetHidden(p.root, p.temp, false)
 	if err := p.setModeAndTime(replace); err != nil {
 		return err
@@ -468,6 +436,7 @@ func (p *partialFile) swapWithTarget() error {
 
 // close closes the partial file, and keeps it for the next download.
 func (p *partialFile) close() {
+	p.direct.Close() // after an error, the next download finds which chunk groups are missing
 	p.writingBack.Wait()
 	p.file.Close()
 }
@@ -506,6 +475,10 @@ type reopenedFile struct {
 // the lock.
 func (r reopenedFile) ReadAt(b []byte, at int64) (int, error) {
 	r.partial.readBack.Store(time.Now().UnixNano())
+	if err := r.partial.direct.AwaitWritten(); err != nil {
+		return 0, err
+	}
+
 	n, err := r.GroupFile.ReadAt(b, at)
 	if errors.Is(err, fs.ErrPermission) {
 		return r.partial.file.ReadAt(b, at)

@@ -15,7 +15,7 @@ func TestLargeDownloadLeavesTheCache(t *testing.T) {
 	if p.shouldDropCache(time.Now()) {
 		t.Error("a download of 1 MiB is removed from the cache")
 	}
-	p.large = true
+	p.uncached = true
 	if !p.shouldDropCache(time.Now()) {
 		t.Error("a large download stays in the cache")
 	}
