@@ -43,6 +43,7 @@ func rowAddMany(x *trial) {
 	var second values
 	took := x.contest(bytes,
 		contender{"p2pshare add", func(int) time.Duration {
+			x.prepareCopy(root, 0)
 			p := lab.NewPeer(x, lab.Loopback...)
 			first := x.run(p, "add", "--exit", root)
 			again := x.run(p, "add", "--exit", root)
@@ -53,45 +54,71 @@ func rowAddMany(x *trial) {
 			return first.took
 		}},
 		contender{"b3sum", func(int) time.Duration {
+			x.prepareCopy(root, 0)
 			return x.tool(append([]string{"b3sum", "--num-threads", "2"}, list...)...)
 		}})
-	x.atMost("time by b3sum's", took["p2pshare add"].median()/took["b3sum"].median(), 2, "×")
+	x.atMost("time by b3sum's", took["p2pshare add"].median()/took["b3sum"].median(), 0.9, "×")
 	x.atMost("second add", second.median(), 0.5, "s")
 }
 
 func rowMany(x *trial) {
-	x.needs("sync")
 	root := filepath.Join(x.TempDir(), "tree")
 	bytes := writeSmallFiles(x, root, x.scaled(10_000, 300))
-	from := lab.StartRsync(x, "", "127.0.0.1", root)
+	x.contestFolder(root, bytes, 1.3)
+}
+
+func rowManyTiny(x *trial) {
+	root := filepath.Join(x.TempDir(), "tree")
+	count := x.scaled(100_000, 300)
+	writeTinyFiles(x, root, count)
+	x.contestFolder(root, count*4*lab.KiB, 0.9)
+}
+
+// contestFolder downloads a folder that takes this many bytes on the disk. limit is for the ratio to rsync without encryption.
+func (x *trial) contestFolder(root string, bytes int64, limit float64) {
+	x.needs("sync")
+	module := lab.StartRsync(x, "", "127.0.0.1", root)
 	ann := x.share(root)
-	// The files are deleted only at the end: see BenchmarkTransfer.
-	out := x.TempDir()
-	var synced values
+	out := x.TempDir() // the files are deleted only at the end: see BenchmarkTransfer
+
 	var getter, provider usageSum
-	took := x.contest(bytes,
-		contender{"p2pshare get", func(round int) time.Duration {
-			to := filepath.Join(out, fmt.Sprint("ours", round))
-			x.prepareWrite(bytes)
-			before := ann.process.CPU(x)
-			r := x.run(lab.NewPeer(x, lab.Loopback...), "get", link(ann), "-o", to)
-			getter.add(r.cpu, 0)
-			provider.add(ann.process.CPU(x)-before, 0)
-			if round == 0 {
-				lab.CheckSameTree(x, root, to)
-			}
-			return r.took
-		}},
-		contender{"rsync -a", func(round int) time.Duration {
-			x.prepareWrite(bytes)
-			d := x.tool("rsync", "-a", from, filepath.Join(out, fmt.Sprint("rsync", round)))
-			synced = append(synced, (d + x.tool("sync", "-f", out)).Seconds())
-			return d
+	ours := contender{"p2pshare get", func(round int) time.Duration {
+		to := filepath.Join(out, fmt.Sprint("ours", round))
+		x.prepareCopy(root, bytes)
+		before := ann.process.CPU(x)
+		r := x.run(lab.NewPeer(x, lab.Loopback...), "get", link(ann), "-o", to)
+		getter.add(r.cpu, r.memory)
+		provider.add(ann.process.CPU(x)-before, 0)
+		if round == 0 {
+			lab.CheckSameTree(x, root, to)
+		}
+		return r.took
+	}}
+
+	var synced values
+	contenders := []contender{ours, {"rsync -a", func(round int) time.Duration {
+		x.prepareCopy(root, bytes)
+		d := x.tool("rsync", "-a", module, filepath.Join(out, fmt.Sprint("rsync", round)))
+		synced = append(synced, (d + x.tool("sync", "-f", out)).Seconds())
+		return d
+	}}}
+	comparesSSH := x.full && lab.HasSSH()
+	if comparesSSH {
+		shell := lab.StartSSH(x, "", "127.0.0.1")
+		contenders = append(contenders, contender{"rsync -a, over SSH", func(round int) time.Duration {
+			x.prepareCopy(root, bytes)
+			return x.tool("rsync", "-a", "-e", shell, "127.0.0.1:"+root+"/", filepath.Join(out, fmt.Sprint("ssh", round)))
 		}})
-	x.note("getter", "%s", getter.describe(bytes))
-	x.note("provider", "%s", provider.describe(bytes))
-	x.compareTimes(took, "p2pshare get", "rsync -a", 1.3)
-	x.compareSynced(took["p2pshare get"], "rsync -a; sync -f", synced)
+	}
+	took := x.contest(0, contenders...)
+
+	x.note("getter", "%.3g CPU s, %d MiB", getter.cpu.Seconds()/float64(getter.rounds), getter.memory/lab.MiB)
+	x.note("provider", "%.3g CPU s, %d MiB", provider.cpu.Seconds()/float64(provider.rounds), ann.process.MemoryPeak(x)/lab.MiB)
+	x.compareTimes(took, ours.name, "rsync -a", limit)
+	x.compareSynced(took[ours.name], "rsync -a; sync -f", synced)
+	if comparesSSH {
+		x.compareTimes(took, ours.name, "rsync -a, over SSH", 0.9)
+	}
 }
 
 func rowTiny(x *trial) {

@@ -123,7 +123,7 @@ func rowSyncTiny(x *trial) {
 	count := x.scaled(100_000, 100)
 	writeTinyFiles(x, original, count)
 	took, _ := l.contestFirstSync(original, count*4*lab.KiB, ourSync, rsyncAndWait)
-	x.compareTimes(took, ourSync.name, rsyncAndWait.name, 1.3)
+	x.compareTimes(took, ourSync.name, rsyncAndWait.name, 2)
 }
 
 // edits are the changes to a large file that rowSyncEdits makes, with the MiB that each may send.

@@ -59,6 +59,7 @@ var rows = []struct {
 	{"swarm-apart-1000", rowSwarmApart(equalFiles(1000))},
 	{"thousand", rowThousand},
 	{"many", rowMany},
+	{"many-tiny", rowManyTiny},
 	{"tiny", rowTiny},
 	{"idle", rowIdle},
 	{"idle-public", rowIdlePublic},
@@ -127,7 +128,7 @@ func BenchmarkTransfer(b *testing.B) {
 }
 
 // variants lists the rows that repeat another row or test under other conditions, only to measure the speed.
-var variants = []string{"million-files", "get-busy-disk", "get-sealed", "four-limited", "crowd", "crowd-limited", "lossy-bbr", "sync-tiny", "sync-million"}
+var variants = []string{"million-files", "get-busy-disk", "get-sealed", "four-limited", "crowd", "crowd-limited", "lossy-bbr", "many-tiny", "sync-tiny", "sync-million"}
 
 // TestTransfer runs each row of BenchmarkTransfer once with small files, the variants only with TESTS=soak. It checks
 // the results but not the times.
@@ -367,17 +368,26 @@ func (x *trial) prepareWrite(bytes int64) {
 	touchMemory(x, bytes+bytes/4)
 }
 
+// prepareCopy is like prepareWrite, and also reads the files below from, because some machines drop idle pages from their cache.
+func (x *trial) prepareCopy(from string, bytes int64) {
+	x.Helper()
+	if x.full {
+		x.tool("sh", "-c", `find "$0" -type f -exec cat {} + > /dev/null`, from)
+	}
+	x.prepareWrite(bytes)
+}
+
 // compareTimes checks that our median is at most limit times that of another contender.
 func (x *trial) compareTimes(took map[string]values, ours, other string, limit float64) {
 	x.Helper()
 	x.atMost("time by that of "+other, took[ours].median()/took[other].median(), limit, "×")
 }
 
-// compareSynced checks that we are not slower than another program followed by a wait for the disk.
+// compareSynced checks that we are faster than another program followed by a wait for the disk.
 func (x *trial) compareSynced(ours values, other string, synced values) {
 	x.Helper()
 	x.note(other, "%s", synced.seconds(0))
-	x.atMost("time by that of "+other, ours.median()/synced.median(), 1, "×")
+	x.atMost("time by that of "+other, ours.median()/synced.median(), 0.9, "×")
 }
 
 // needs skips a row if its tools are not installed.

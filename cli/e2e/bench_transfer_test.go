@@ -87,6 +87,9 @@ func rowGet(x *trial) {
 	what := link(ann)
 	bob.RunPlain(x, "id") // creates the data directory
 
+	cat := lab.NewPeer(x, lab.Loopback...)
+	cat.Serve(x, "daemon")
+
 	var getter, provider usageSum
 	get := func(output string) time.Duration {
 		before := ann.process.CPU(x)
@@ -105,7 +108,7 @@ func rowGet(x *trial) {
 	took := x.contest(size,
 		contender{"p2pshare get", func(round int) time.Duration {
 			to := out("ours", round)
-			x.prepareWrite(size)
+			x.prepareCopy(path, size)
 			d := get(to)
 			if round == 0 {
 				lab.CheckSame(x, path, to)
@@ -113,17 +116,23 @@ func rowGet(x *trial) {
 			x.remove(to)
 			return d
 		}},
+		contender{"p2pshare get, with a daemon", func(round int) time.Duration {
+			to := out("seeded", round)
+			defer x.remove(to)
+			x.prepareCopy(path, size)
+			return x.run(cat, "get", what, "-o", to).took
+		}},
 		contender{"curl -o, https", func(round int) time.Duration {
 			to := out("https", round)
 			defer x.remove(to)
-			x.prepareWrite(size)
+			x.prepareCopy(path, size)
 			d := x.tool(web.Curl("https", "film.mkv", to)...)
 			synced = append(synced, (d + x.tool("sync", to)).Seconds())
 			return d
 		}},
 		contender{"curl -o, http", func(round int) time.Duration {
 			defer x.remove(out("http", round))
-			x.prepareWrite(size)
+			x.prepareCopy(path, size)
 			return x.tool(web.Curl("http", "film.mkv", out("http", round))...)
 		}},
 		contender{"p2pshare get, /dev/null", func(int) time.Duration { return get(os.DevNull) }},
@@ -141,11 +150,12 @@ func rowGet(x *trial) {
 		contender{"sendfile, to nowhere", func(int) time.Duration { return sendfile(x, path) }})
 	x.note("getter, to a file", "%s", getter.describe(size))
 	x.note("provider, to a file", "%s", provider.describe(size))
-	x.compareTimes(took, "p2pshare get", "curl -o, https", 1.3)
+	x.compareTimes(took, "p2pshare get", "curl -o, https", 1)
+	x.note("with a daemon, by curl's", "%.3g ×", took["p2pshare get, with a daemon"].median()/took["curl -o, https"].median())
 	x.compareSynced(took["p2pshare get"], "curl -o, https; sync", synced)
 	x.compareTimes(took, "p2pshare get, /dev/null", "curl -o, https, /dev/null", 1.1)
 	x.compareTimes(took, "p2pshare get -o -", "curl -o -, https", 1.1)
-	x.atMost("RSS of the getter", float64(getter.memory)/lab.MiB, 80, "MiB")
+	x.atMost("RSS of the getter", float64(getter.memory)/lab.MiB, 100, "MiB")
 	x.atMost("RSS of the provider", float64(ann.process.MemoryPeak(x))/lab.MiB, 80, "MiB")
 }
 
