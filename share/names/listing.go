@@ -3,6 +3,7 @@ package names
 import (
 	"bufio"
 	"bytes"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -37,9 +38,13 @@ var ErrBadListing = errors.New("bad listing")
 func AppendEntry(b []byte, e Entry) []byte {
 	b = append(b, `{"path":`...)
 	b = e.Path.AppendJSON(b)
-	b = append(b, `,"kind":"`+string(e.Kind)+`"`...)
+	b = append(b, `,"kind":"`...)
+	b = append(b, e.Kind...)
+	b = append(b, '"')
 	if e.Kind == KindFile {
-		b = append(b, `,"id":"`+e.ID.String()+`","size":`...)
+		b = append(b, `,"id":"b3:`...)
+		b = hex.AppendEncode(b, e.ID[:])
+		b = append(b, `","size":`...)
 		b = strconv.AppendInt(b, e.Size, 10)
 		if e.Executable {
 			b = append(b, `,"x":true`...)

@@ -57,6 +57,9 @@ func ParseName(s string) (Name, error) {
 // ParsePath returns s with each component in display form. It rejects a leading or trailing '/' and "//". The
 // error is a [*NameError].
 func ParsePath(s string) (Path, error) {
+	if isPlainPath(s) {
+		return Path(s), nil
+	}
 	if len(s) > shrinkMax*pathBytesMax {
 		return "", &NameError{Name: s, Reason: tooLongReason(pathBytesMax)}
 	}
@@ -77,6 +80,24 @@ func ParsePath(s string) (Path, error) {
 		return "", &NameError{Name: s, Reason: tooLongReason(pathBytesMax)}
 	}
 	return Path(s), nil
+}
+
+// isPlainPath recognizes most valid paths in one pass. Each path of a listing is checked several times before a download begins.
+func isPlainPath(s string) bool {
+	if len(s) > NameBytesMax {
+		return false
+	}
+
+	last := byte('/')
+	for _, c := range []byte(s) {
+		isPrintable := ' ' <= c && c <= '~' && c != '\\'
+		beginsOddly := last == '/' && (c == '/' || c == '.')
+		if !isPrintable || beginsOddly {
+			return false
+		}
+		last = c
+	}
+	return last != '/'
 }
 
 // shrinkMax is more than the factor by which NFC can shorten a string. The worst case is 3.5, for U+1FBE

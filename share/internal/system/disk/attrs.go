@@ -157,7 +157,7 @@ func parseAttrs(line []byte) (Attrs, error) {
 	ns, err1 := strconv.ParseInt(mtime, 10, 64)
 	bits, err2 := strconv.ParseUint(strings.TrimSuffix(mode, "}\n"), 10, 32)
 	a := Attrs{Path: p, Mtime: ns, Mode: fs.FileMode(bits)}
-	if err1 != nil || err2 != nil || !bytes.Equal(AppendAttrs(nil, a), line) {
+	if err1 != nil || err2 != nil || !bytes.Equal(AppendAttrs(make([]byte, 0, 256), a), line) {
 		return bad("a line is not in canonical form")
 	}
 	if !a.Fits() {
