@@ -430,7 +430,11 @@ func (f *filler) saveSmallFileInDir(ctx context.Context, dir *disk.OpenDir, file
 	if f.tree.inPlace {
 		return f.stageInExistingDir(ctx, file, data, f.tree.plan.mayReplace(file.Local))
 	}
-	identity, err := createSmallFile(in, base, file, data, f.tree.job.Foreign, f.tree.disk)
+
+	identity, isWritten := dir.TryWriteNew(in, base, data, file.Attrs.FileMode(file.Entry.Executable), file.Attrs, f.tree.disk)
+	if !isWritten {
+		identity, err = createSmallFile(in, base, file, data, f.tree.job.Foreign, f.tree.disk)
+	}
 	if err == nil {
 		f.serveSmallFile(file, file.Local)
 		f.tree.job.Meter.Add(int64(len(data)))

@@ -37,4 +37,8 @@ func compactInfo(info fs.FileInfo) fs.FileInfo { return info }
 
 func (*OpenDir) tryRenameNew(*os.Root, string, string) (renamed bool) { return false }
 
+func (*OpenDir) TryWriteNew(*os.Root, string, []byte, fs.FileMode, Attrs, *TreeSync) (_ Identity, isWritten bool) {
+	return Identity{}, false
+}
+
 func trySetTime(*os.File, time.Time) (set bool) { return false }

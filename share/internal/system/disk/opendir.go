@@ -37,8 +37,8 @@ func (d *OpenDir) Enter(root *os.Root, local string) (in *os.Root, name string, 
 // that no file follows a directory which the user has moved away.
 func (d *OpenDir) callInParents(root *os.Root, a, b string, fn func(dirA int, a string, dirB int, b string) error) error {
 	in, a, err := d.Enter(root, a)
-	if err == nil && d.handle == nil {
-		d.handle, err = in.OpenFile(".", os.O_RDONLY|OpenNonblock, 0)
+	if err == nil {
+		err = d.openHandle(in)
 	}
 	if err != nil {
 		return err
@@ -49,6 +49,14 @@ func (d *OpenDir) callInParents(root *os.Root, a, b string, fn func(dirA int, a 
 	}
 	defer dirB.Close()
 	return fn(int(d.handle.Fd()), a, int(dirB.Fd()), path.Base(b))
+}
+
+// openHandle sets d.handle. in is the result of the last call of Enter.
+func (d *OpenDir) openHandle(in *os.Root) (err error) {
+	if d.handle == nil {
+		d.handle, err = in.OpenFile(".", os.O_RDONLY|OpenNonblock, 0)
+	}
+	return err
 }
 
 // Close closes the directory. The next call of Enter opens it again.

@@ -18,9 +18,12 @@ import (
 // file.
 const syncTreeFrom = 16
 
-// earlySyncEvery is the number of written files after which the file system is synced in the background. The
+// The file system is synced in the background after earlySyncBytes, or after earlySyncEvery files of unknown size. The
 // disk then works while further files arrive, and little is left for Sync.
-const earlySyncEvery = 512
+const (
+	earlySyncBytes = 16 << 20
+	earlySyncEvery = 512
+)
 
 // TreeSync makes sure that the files written below one directory are on the disk. It must be opened before
 // the first file is written, because Linux reports a failed write only to descriptors that were open at that
@@ -30,7 +33,7 @@ type TreeSync struct {
 	dir   *os.File // root as an open file; nil if this user may not read it
 	whole bool     // true if a single call syncs the whole file system and returns all write errors
 
-	written atomic.Int64 // number of calls of Written
+	written atomic.Int64 // about the number of bytes so far
 	// early has the first error of the syncs in the background, or nil. It is empty while one runs. The error
 	// must be kept for Sync, because Linux reports it only once to each descriptor.
 	early chan error
@@ -57,14 +60,19 @@ func (t *TreeSync) Written(f *os.File) error {
 	if !t.whole {
 		return ignoreUnsupportedSync(syncSingleFile(f))
 	}
-	if t.written.Add(1)%earlySyncEvery == 0 {
-		select {
-		case err := <-t.early:
-			go func() { t.early <- cmp.Or(err, syncWholeFileSystem(t.dir)) }() // Sync and Close wait for it
-		default:
-		}
-	}
+	t.countWritten(earlySyncBytes / earlySyncEvery)
 	return nil
+}
+
+func (t *TreeSync) countWritten(bytes int64) {
+	if t.written.Add(bytes)%earlySyncBytes >= bytes {
+		return
+	}
+	select {
+	case err := <-t.early:
+		go func() { t.early <- cmp.Or(err, syncWholeFileSystem(t.dir)) }() // Sync and Close wait for it
+	default:
+	}
 }
 
 // NeedsEachFile reports whether Sync covers only the files that were passed to Written.

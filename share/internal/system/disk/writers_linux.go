@@ -10,6 +10,9 @@ import (
 // HasWriter reports whether a program has f open for writing, or mapped into memory for writing. The kernel
 // then refuses a read lease. It may miss a program; see LookForWriters.
 func HasWriter(f *os.File) bool {
+	if !errors.Is(tryReadLease(f), unix.EAGAIN) { // the usual case, in which the type of the disk does not matter
+		return false
+	}
 	found, _ := LookForWriters(f)
 	return found
 }
