@@ -290,22 +290,27 @@ func (a *addJob) findPathRestriction(path string) (*restrictedError, error) {
 // restrictionOfEntry returns the restriction that path has inside a shared directory, or nil.
 func (a *addJob) restrictionOfEntry(path string) (*catalog.Restriction, error) {
 	ad := a.adder
+	recorded, err := ad.Access.RecordedRestriction(path)
+	if err != nil || (recorded == nil && !ad.Catalog.MayHaveLimitedShare()) {
+		return nil, err
+	}
+
 	r, isShared, err := ad.Catalog.ByPath(path)
 	if err != nil {
 		return nil, err
 	}
-	recorded, err := ad.Access.RecordedRestriction(path)
 	if !isShared {
-		return recorded, err
+		return recorded, nil
 	}
+
 	shared := a.restrictionOfShare(r)
 	if recorded == nil || a.leavesOut(path, shared) {
-		return &shared, err
+		return &shared, nil
 	}
 	if shared.Cause == catalog.CauseUser && recorded.Cause != catalog.CauseLeftOut { // the user's latest word counts
-		return &shared, err
+		return &shared, nil
 	}
-	return recorded, err
+	return recorded, nil
 }
 
 // findDownloadRestriction is like findPathRestriction, but considers only downloads that are being saved at path.

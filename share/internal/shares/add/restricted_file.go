@@ -18,6 +18,10 @@ func (a *addJob) findFileRestriction(path string, now disk.Identity, id content.
 		return nil, nil
 	}
 	ad := a.adder
+	if !ad.Catalog.MayRestrictContent(id) {
+		return nil, nil
+	}
+
 	files, shares, err := ad.Catalog.Files(id)
 	if err != nil {
 		return nil, err

@@ -99,7 +99,7 @@ func Open(path string) (_ *Catalog, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("open catalog %s: %w", path, err)
 	}
-	shared := database{db, &damageFound{signal: make(chan struct{})}}
+	shared := database{db, &damageFound{signal: make(chan struct{})}, &facts{}}
 	c := &Catalog{db: shared, Replicas: Replicas{shared}, commits: commits{turn: make(chan struct{}, 1)}}
 	c.AsAnnounced = func(r Record) Record { return r }
 	err = c.db.Update(func(tx *bbolt.Tx) error {
@@ -282,6 +282,7 @@ func (c *Catalog) CountRecords() (map[string]int, error) {
 type database struct {
 	*bbolt.DB
 	damage *damageFound
+	facts  *facts
 }
 
 func (d database) View(fn func(*bbolt.Tx) error) error {
@@ -289,6 +290,7 @@ func (d database) View(fn func(*bbolt.Tx) error) error {
 }
 
 func (d database) Update(fn func(*bbolt.Tx) error) error {
+	defer d.facts.writes.Add(1)
 	return d.runDetectingDamage(func() error {
 		return d.DB.Update(func(tx *bbolt.Tx) error {
 			// AllocSize is the number of bytes by which the file grows. bbolt's default of 16 MiB is too much

@@ -296,7 +296,7 @@ type Holders struct {
 func (c *Catalog) FilesOf(ids []content.ID) (map[content.ID]Holders, error) {
 	return queryInReadTx(c.db, func(tx *bbolt.Tx) (map[content.ID]Holders, error) {
 		found := map[content.ID]Holders{}
-		shares := liveShares{tx, map[Key]*Record{}}
+		shares := liveShares{tx, tx.Bucket(bucketContents).Cursor(), tx.Bucket(bucketFiles), map[Key]*Record{}}
 		for _, id := range ids {
 			if _, again := found[id]; again {
 				continue
@@ -314,8 +314,10 @@ func (c *Catalog) FilesOf(ids []content.ID) (map[content.ID]Holders, error) {
 }
 
 type liveShares struct {
-	tx   *bbolt.Tx
-	read map[Key]*Record // the shares read so far; nil for a share that is not completely added
+	tx       *bbolt.Tx
+	contents *bbolt.Cursor
+	files    *bbolt.Bucket
+	read     map[Key]*Record // the shares read so far; nil for a share that is not completely added
 }
 
 func (s *liveShares) get(key Key) (*Record, error) {
@@ -334,11 +336,10 @@ func (s *liveShares) get(key Key) (*Record, error) {
 }
 
 func (s *liveShares) locateContent(id content.ID) (l Holders, err error) {
-	cursor := s.tx.Bucket(bucketContents).Cursor()
-	files := s.tx.Bucket(bucketFiles)
+	cursor := s.contents
 	k, _ := cursor.Seek(id[:])
 	for shared := 0; shared < holdingSharesMax && bytes.HasPrefix(k, id[:]); {
-		share := bytes.Clone(k[:40])
+		share := k[:40]
 		key := Key(binary.BigEndian.Uint64(share[32:]))
 		r, err := s.get(key)
 		if err != nil {
@@ -348,7 +349,7 @@ func (s *liveShares) locateContent(id content.ID) (l Holders, err error) {
 			shared++
 		}
 		for n := 0; r != nil && n < holdersMax && bytes.HasPrefix(k, share); n++ {
-			if v := files.Get(k[32:]); v != nil {
+			if v := s.files.Get(k[32:]); v != nil {
 				f, err := decodeFileRecord(v)
 				if err != nil {
 					return l, err
@@ -358,8 +359,9 @@ func (s *liveShares) locateContent(id content.ID) (l Holders, err error) {
 			}
 			k, _ = cursor.Next()
 		}
-		// Continue with the next share that has a file with this ID.
-		k, _ = cursor.Seek(contentKey(id, key+1, ""))
+		if bytes.HasPrefix(k, share) { // skip its other files
+			k, _ = cursor.Seek(contentKey(id, key+1, ""))
+		}
 	}
 	return l, nil
 }

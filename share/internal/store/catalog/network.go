@@ -103,6 +103,9 @@ func judgeContents(tx *bbolt.Tx, decide func(Record) Record) error {
 // IsHeldBack reports whether a content without a share belongs to a closed network that this peer is not in. It is also true if
 // the catalog can't be read.
 func (c *Catalog) IsHeldBack(id content.ID) bool {
+	if !c.db.mayHaveEntries(&c.db.facts.hasContentNetworks, bucketContentNetworks) {
+		return false
+	}
 	isHeldBack, err := queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) {
 		return len(getOptional(tx, bucketContentNetworks, id[:])) > 1, nil
 	})

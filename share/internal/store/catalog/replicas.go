@@ -195,6 +195,11 @@ func putStoredFile(tx *bbolt.Tx, f HashedFile) (Charge, error) {
 	return ChargeOf(size), tx.Bucket(bucketStored).Put(id[:], StoredRecord{Size: size}.encode())
 }
 
+// StoresAny reports whether the replica store has a file.
+func (rs Replicas) StoresAny() (bool, error) {
+	return queryInReadTx(rs.db, func(tx *bbolt.Tx) (bool, error) { return countKeys(tx.Bucket(bucketStored).Cursor(), nil, 1) > 0, nil })
+}
+
 // RemoveParts removes up to BatchMax files from a replica. It returns the files that no replica needs any
 // more, their total size, and whether the replica still has files. Call Forget or ForgetRemoved when the files
 // are deleted. If only is not zero, RemoveParts removes no other file.

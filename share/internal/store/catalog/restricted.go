@@ -108,9 +108,16 @@ func (c *Catalog) RestrictPaths(r Restriction, paths []string, ids []content.ID)
 
 // RestrictionAt returns the recorded restriction of path, or nil if there is none.
 func (c *Catalog) RestrictionAt(path string) (*Restriction, error) {
+	if !c.mayHaveRestrictions() {
+		return nil, nil
+	}
 	return queryInReadTx(c.db, func(tx *bbolt.Tx) (*Restriction, error) {
 		return decodeRestriction(getOptional(tx, bucketRestricted, restrictionKeyOfPath(path)))
 	})
+}
+
+func (c *Catalog) mayHaveRestrictions() bool {
+	return c.db.mayHaveEntries(&c.db.facts.hasRestrictions, bucketRestricted)
 }
 
 // RestrictedAt returns the recorded scope of path, or nil if there is none.
@@ -127,6 +134,9 @@ func (c *Catalog) Restricted(id content.ID) (*report.Scope, error) {
 // returns nil if there are none. It calls keys() only if the catalog has recorded any scopes, to save time,
 // because recordedRestriction is called for each added file.
 func (c *Catalog) recordedRestriction(keys func() [][]byte) (scope *report.Scope, err error) {
+	if !c.mayHaveRestrictions() {
+		return nil, nil
+	}
 	err = c.db.View(func(tx *bbolt.Tx) error {
 		b := tx.Bucket(bucketRestricted)
 		if b == nil {
