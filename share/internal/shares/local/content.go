@@ -45,7 +45,7 @@ type file interface {
 // sharedFile is an open shared file. When it was opened, it still had the content that was shared.
 type sharedFile struct {
 	files    *Files
-	file     *os.File
+	file     *disk.SharedFile
 	record   catalog.File
 	identity disk.Identity // identity of the open file, which may have grown since it was shared
 	check    catalog.GroupCheck
@@ -55,14 +55,14 @@ func (h *sharedFile) Size() int64 { return h.check.Size }
 
 func (h *sharedFile) Close() { h.file.Close() }
 
-func (h *sharedFile) osFile() *os.File { return h.file }
+func (h *sharedFile) osFile() *os.File { return h.file.OSFile() }
 
 func (h *sharedFile) Have(int64, int) ([][2]int64, int64, bool) { return nil, 0, true }
 
 // Current reports whether the file still has the recorded identity. It does not read the file, because
 // ReadGroup verifies all data.
 func (h *sharedFile) Current() bool {
-	info, err := disk.StatOpen(h.file)
+	info, err := disk.StatOpen(h.osFile())
 	return err == nil && disk.IdentityOf(info) == h.identity
 }
 
@@ -88,7 +88,7 @@ func (h *sharedFile) ReadGroup(index int64, buf *[content.GroupSize]byte) error 
 	if err != nil || right {
 		return err
 	}
-	info, err := disk.StatOpen(h.file)
+	info, err := disk.StatOpen(h.osFile())
 	if err == nil {
 		err = h.files.recordModified(&h.record, disk.IdentityOf(info), index)
 	}

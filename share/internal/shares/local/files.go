@@ -170,15 +170,18 @@ func (fl *Files) openIfUnchanged(ctx context.Context, f catalog.File, patient bo
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", f.Path, err)
 	}
-	file, info, err := disk.OpenSharedPath(f.Path)
+	file, now, err := disk.OpenSharedFile(f.Path)
 	answered()
 	if err != nil {
 		return nil, err
 	}
-	now := disk.IdentityOf(info)
-	if err := fl.CheckOpenFile(ctx, &f, file, now, patient); err != nil {
-		file.Close()
-		return nil, err
+
+	isUnchanged := !f.Modified && f.Identity.SameVersion(now)
+	if patient || !isUnchanged { // only the requests of peers come by the thousand, and are worth doing without an os.File
+		if err := fl.CheckOpenFile(ctx, &f, file.OSFile(), now, patient); err != nil {
+			file.Close()
+			return nil, err
+		}
 	}
 	return &sharedFile{files: fl, file: file, record: f, identity: now, check: fl.Catalog.NewGroupCheck(f.ID, f.Identity.Size)}, nil
 }

@@ -29,7 +29,7 @@ func (fl *Files) isListingDamaged(ctx context.Context, share catalog.Key, id con
 		return errors.Is(err, report.ErrModified)
 	}
 	defer h.Close()
-	if !errors.Is(fl.CheckGroups(ctx, h.check, h.file, FirstAndLastGroup(h.Size())), report.ErrModified) {
+	if !errors.Is(fl.CheckGroups(ctx, h.check, h.osFile(), FirstAndLastGroup(h.Size())), report.ErrModified) {
 		return false
 	}
 	h.record.Modified = true        // so that the next Add writes the listing again

@@ -122,7 +122,15 @@ func (s source) Small(ctx context.Context, files []*fetch.SmallFile) (saving.Cop
 	if err != nil {
 		return nil, err
 	}
+	hasReplicas, err := s.files.Catalog.Replicas.StoresAny()
+	if err != nil {
+		return nil, err
+	}
+
 	return func(file *fetch.SmallFile, buf *[content.GroupSize]byte) bool {
+		if !hasReplicas && len(found[file.Entry.ID].Files) == 0 {
+			return false
+		}
 		h, err := s.files.openFirstAllowedCopy(ctx, file.Entry.ID, found[file.Entry.ID], s.mayRead, true)
 		if err != nil {
 			return false

@@ -94,8 +94,8 @@ func (r *Rereader) verifyWholeFile(ctx context.Context, f catalog.File, intact i
 		return nil
 	}
 
-	disk.DropFromCache(h.file)
-	id, _, err := disk.Hash(ctx, pacedReader{ctx, r, h.file}, h.Size(), r.pace == nil, func(int) {})
+	disk.DropFromCache(h.osFile())
+	id, _, err := disk.Hash(ctx, pacedReader{ctx, r, h.osFile()}, h.Size(), r.pace == nil, func(int) {})
 	if err == nil && id == f.ID {
 		if real != "" {
 			intact[real] = id

@@ -66,7 +66,14 @@ func (d *dataServer) answerRequest(ctx context.Context, q taggedRequest) error {
 // mayDownload reports whether the peer may download a share. If the peer will pass the content on, the share must
 // be public.
 func (d *dataServer) mayDownload(r catalog.Record) bool {
-	return d.allow(r) && access.Own(d.passedOn)(r)
+	isAllowed, isJudged := d.verdicts[r.Key]
+	if !isJudged {
+		isAllowed = d.allow(r)
+	}
+	if !isJudged && d.verdicts != nil && r.Key != 0 { // a running download has no key
+		d.verdicts[r.Key] = isAllowed
+	}
+	return isAllowed && access.Own(d.passedOn)(r)
 }
 
 // openIfAllowed opens the content with this ID, unless it is open already. The content stays open for the next
@@ -133,6 +140,7 @@ func (d *dataServer) locateContent(id content.ID) (catalog.Holders, error) {
 	mayHaveArrived := len(d.found[id].Files) == 0 && forgotten != d.forgotten
 	if d.found == nil || mayHaveArrived {
 		d.forgotten = forgotten
+		clear(d.verdicts)
 		ids := make([]content.ID, len(d.batch))
 		for i, q := range d.batch {
 			ids[i] = q.ID

@@ -51,6 +51,10 @@ type dataServer struct {
 	batch []taggedRequest
 	found map[content.ID]catalog.Holders // the files and shares that have the requested contents; nil: not looked up yet; see locateContent
 
+	// verdicts has the results of allow for a run of small files. The run ends with the batch, with a change of the shares, and with each
+	// write, because that may wait for long. If it is nil, each file is judged alone.
+	verdicts map[catalog.Key]bool
+
 	forgotten int64 // result of fetch.Transfers.CountForgotten before found was looked up
 
 	out   *[serveBatch]byte // buffer for the frames of the next write; nil while there are none
@@ -92,6 +96,7 @@ func (s *Server) ServeData(ctx context.Context, stream node.Stream) error {
 		allow:      s.Access.MayDownload(from),
 		queue:      make(chan taggedRequest, wire.RequestsOpenMax),
 		open:       map[uint32]bool{},
+		verdicts:   map[catalog.Key]bool{},
 		compressor: compression.NewSender(s.encoders),
 		windowed:   windowed,
 	}
@@ -192,6 +197,10 @@ func (d *dataServer) reportYielding() error {
 // timeout while a request is unanswered or an answer is being sent, because sending to a slow peer can take
 // minutes.
 func (d *dataServer) awaitRequest(in *bufio.Reader) error {
+	if in.Buffered() >= wire.HeaderLen+wire.RequestMax {
+		return nil
+	}
+
 	deadline := time.Now().Add(DataIdle)
 	for {
 		if err := d.stream.SetReadDeadline(deadline); err != nil {
@@ -268,6 +277,7 @@ func (d *dataServer) answerQueuedRequests(ctx context.Context) error {
 		}
 
 		d.found = nil
+		clear(d.verdicts)
 		d.workBegan = time.Now()
 		for _, q := range d.batch {
 			err := d.answerRequest(ctx, q)
@@ -283,7 +293,7 @@ func (d *dataServer) answerQueuedRequests(ctx context.Context) error {
 
 // batchedRequests is how many requests are looked up in the catalog together. Changes of the catalog during a
 // batch are only noticed by the next batch.
-const batchedRequests = 32
+const batchedRequests = 128
 
 // awaitBatch waits for a request, and returns it with the requests that are queued behind it. At the end of
 // the stream it returns an empty batch.
@@ -405,6 +415,7 @@ func (d *dataServer) ensureBufferSpace(n int) error {
 const limitedGainMax = 4
 
 func (d *dataServer) flush() error {
+	clear(d.verdicts)
 	if d.used == 0 {
 		return nil
 	}

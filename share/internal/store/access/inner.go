@@ -46,6 +46,10 @@ func (ru *Rules) Widens(dir report.Share, restriction report.Scope) bool {
 
 // DropWithheld returns found without the files that their directories must not give to the asker.
 func (ru *Rules) DropWithheld(found catalog.Holders, from Asker) (rest catalog.Holders) {
+	if !slices.ContainsFunc(found.Shares, mayWithhold) {
+		return found
+	}
+
 	for i, r := range found.Shares {
 		asksAsDevice := r.Stage == catalog.StageSynced && ru.Synced(r.Path, from.ID) // strangers must not cause reading
 		if asksAsDevice && ru.SyncExcludes(r.Path, found.Files[i].Path) {
@@ -57,6 +61,11 @@ func (ru *Rules) DropWithheld(found catalog.Holders, from Asker) (rest catalog.H
 		}
 	}
 	return rest
+}
+
+// mayWithhold reports whether r may have files that it does not give to all who may download it.
+func mayWithhold(r catalog.Record) bool {
+	return r.Stage == catalog.StageSynced || r.IsForPin() || HasFixedListing(r)
 }
 
 // isWithheld reports whether the file with index i is restricted beyond its directory. After an error it is.
