@@ -3,18 +3,21 @@ package fetch
 import (
 	"context"
 	"errors"
+	"path"
 	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	pool "github.com/libp2p/go-buffer-pool"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 )
 
 const (
@@ -26,6 +29,14 @@ const (
 	// answers, so that a slow source has few pending requests.
 	smallWindowMin  = 16
 	smallWaitingMax = 2 * lanesMax * smallWindowMax
+
+	// A smallRun has at most runFilesMax files. It also ends after runBytesMax, because verifying and writing larger files takes
+	// longer than creating them, and can be done in parallel.
+	runFilesMax = 100
+	runBytesMax = 512 << 10
+	// arrivedBytesMax limits the data that waits for the workers. It is enough for several runs, so that no worker is idle while the
+	// run of another one arrives.
+	arrivedBytesMax = 4 << 20
 )
 
 // SmallFetch downloads many files of one chunk group whose size and ID are known from a directory's listing.
@@ -39,13 +50,35 @@ type SmallFetch struct {
 	// Lost is called with each file that no source has sent.
 	Lost func(f *SmallFile) error
 
-	arrivals chan smallArrival // capacity 1 per worker; when it is full, no more data is read from the sources
-	room     chan struct{}     // one token for each file in the queue; capacity smallWaitingMax
+	arrivals []chan smallArrival // one for each worker, with room for two runs; when one is full, no more data is read from the source
+	arrived  *semaphore.Weighted // the bytes in arrivals; the same goes for its limit
+	room     chan struct{}       // one token for each file in the queue; capacity smallWaitingMax
 
 	mu       sync.Mutex
 	queue    smallQueue              // guarded by mu
+	run      smallRun                // guarded by mu: the run of the last file that was added
 	bytes    int64                   // guarded by mu: total size of all files that were added
 	bySource map[Source]*smallSource // guarded by mu; sources[nil] is no source, and only has the channel that wakes runSources
+}
+
+// smallRun is a series of files in one directory, which one worker saves. Two workers would wait for each other, because the system
+// creates one file of a directory at a time.
+type smallRun struct {
+	dir    string
+	worker int
+	files  int
+	bytes  int64
+}
+
+// chooseWorker adds f to the run, or begins a run for the next worker.
+func (r *smallRun) chooseWorker(f *SmallFile, workers int) int {
+	dir, _ := path.Split(f.Local)
+	if dir != r.dir || r.files == runFilesMax || r.bytes >= runBytesMax {
+		*r = smallRun{dir: dir, worker: (r.worker + 1) % workers}
+	}
+	r.files++
+	r.bytes += f.Entry.Size
+	return r.worker
 }
 
 // smallSource is the state of a source of small files. It is guarded by SmallFetch.mu.
@@ -64,9 +97,8 @@ func newSmallSource() *smallSource { return &smallSource{wake: make(chan struct{
 type smallArrival struct {
 	file   *SmallFile
 	source pipeline
-	sender Source                   // source, or a holder that it has named
-	buf    *[content.GroupSize]byte // from disk.GroupBuffers
-	size   int
+	sender Source // source, or a holder that it has named
+	data   []byte // from package pool; see releaseData
 }
 
 // pipeline is a source that accepts many requests in one write.
@@ -80,9 +112,14 @@ type pipeline interface {
 // NewSmallFetch returns a SmallFetch that uses the sources of c. Set the fields Save and Lost before calling
 // Run.
 func NewSmallFetch(c *SourceSet) *SmallFetch {
+	arrivals := make([]chan smallArrival, SmallWorkers())
+	for i := range arrivals {
+		arrivals[i] = make(chan smallArrival, 2*runFilesMax)
+	}
 	return &SmallFetch{
 		sources:  c,
-		arrivals: make(chan smallArrival, SmallWorkers()),
+		arrivals: arrivals,
+		arrived:  semaphore.NewWeighted(arrivedBytesMax),
 		room:     make(chan struct{}, smallWaitingMax),
 		bySource: map[Source]*smallSource{nil: newSmallSource()},
 	}
@@ -100,6 +137,7 @@ func (s *SmallFetch) Put(ctx context.Context, files []*SmallFile) error {
 	}
 	s.mu.Lock()
 	for _, f := range files {
+		f.worker = s.run.chooseWorker(f, len(s.arrivals))
 		s.queue.put(f)
 		s.bytes += f.Entry.Size
 	}
@@ -131,7 +169,7 @@ func (s *smallSource) wakeUp() { chans.TrySend(s.wake, struct{}{}) }
 func (s *SmallFetch) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	asking, finish := context.WithCancel(ctx) // ends when no more files are missing
-	for worker := range SmallWorkers() {
+	for worker := range s.arrivals {
 		g.Go(func() error { return s.runWorker(ctx, asking, g, worker) })
 	}
 	g.Go(func() error {
@@ -283,18 +321,37 @@ func (s *SmallFetch) forwardOrRequeueFile(ctx context.Context, p pipeline, sende
 	if err != nil && ctx.Err() == nil {
 		s.penalizeSourceAndRequeue(p, f, err)
 	}
+	if err == nil {
+		s.markAsVerifying(f)
+	}
 	s.countAnswer(p)
 	if err == nil {
 		s.passDataToWorker(ctx, p, sender, f, data)
 	}
 }
 
+func (s *SmallFetch) markAsVerifying(f *SmallFile) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f.isVerifying = true
+}
+
 // passDataToWorker copies data, so the caller may use it again.
 func (s *SmallFetch) passDataToWorker(ctx context.Context, p pipeline, sender Source, f *SmallFile, data []byte) {
-	buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
-	if chans.Send(ctx, s.arrivals, smallArrival{f, p, sender, buf, copy(buf[:], data)}) != nil {
-		disk.GroupBuffers.Put(buf)
+	if s.arrived.Acquire(ctx, int64(len(data))) != nil {
+		return
 	}
+
+	a := smallArrival{f, p, sender, pool.Get(len(data))}
+	copy(a.data, data)
+	if chans.Send(ctx, s.arrivals[f.worker], a) != nil {
+		s.releaseData(a)
+	}
+}
+
+func (s *SmallFetch) releaseData(a smallArrival) {
+	pool.Put(a.data)
+	s.arrived.Release(int64(len(a.data)))
 }
 
 // countAnswer counts an answer and wakes p's goroutine when it is time to send more requests.
@@ -336,16 +393,16 @@ func (s *SmallFetch) penalizeSourceAndRequeue(p pipeline, f *SmallFile, err erro
 func (s *SmallFetch) runWorker(ctx, asking context.Context, g *errgroup.Group, worker int) error {
 	for {
 		select {
-		case a := <-s.arrivals:
-			if content.VerifyData(a.file.Entry.ID, a.buf[:a.size]) != nil {
-				disk.GroupBuffers.Put(a.buf)
-				s.countAsPending(a.source)
+		case a := <-s.arrivals[worker]:
+			if content.VerifyData(a.file.Entry.ID, a.data) != nil {
+				s.releaseData(a)
+				s.countAsPending(a.source, a.file)
 				// Waiting for the source here could be a deadlock, because its answers need a free worker.
 				g.Go(func() error { return s.blameSourceOrListing(asking, a.source, a.file) })
 				continue
 			}
 			err := s.saveVerifiedFile(ctx, worker, a)
-			disk.GroupBuffers.Put(a.buf)
+			s.releaseData(a)
 			if err != nil {
 				return err
 			}
@@ -357,15 +414,16 @@ func (s *SmallFetch) runWorker(ctx, asking context.Context, g *errgroup.Group, w
 
 // countAsPending counts a file that failed verification as a pending request to p. This limits how many calls
 // of blameSourceOrListing run at a time.
-func (s *SmallFetch) countAsPending(p pipeline) {
+func (s *SmallFetch) countAsPending(p pipeline, f *SmallFile) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.bySource[p].pending++
+	f.isVerifying = false
 }
 
 // saveVerifiedFile saves a verified file.
 func (s *SmallFetch) saveVerifiedFile(ctx context.Context, worker int, a smallArrival) error {
-	data := a.buf[:a.size]
+	data := a.data
 	if int64(len(data)) != a.file.Entry.Size {
 		return report.ErrSizeInListing
 	}
@@ -421,6 +479,7 @@ type smallQueue struct {
 	requested []*SmallFile // requested files, oldest first; may include some that are no longer pending
 	remaining int          // number of files that are neither received nor given up
 	sealed    bool         // no more files will be added
+	hasFailed bool         // a request has failed
 }
 
 type SmallFile struct {
@@ -432,6 +491,9 @@ type SmallFile struct {
 	tried   []Source // sources that were asked for this file, except busy ones
 	pending int      // number of sources that were asked for this file and have not answered yet
 	done    bool
+
+	worker      int
+	isVerifying bool // its data waits for the worker, so no other source is asked
 }
 
 // allowRetryFromSource allows another request for f to s.
@@ -465,7 +527,7 @@ func (q *smallQueue) assignFiles(s Source, n int, idle bool) []*SmallFile {
 	if idle && q.sealed && len(q.waiting) == 0 && len(taken) == 0 {
 		n = min(n, takenOverMax)
 		for _, f := range slices.Backward(q.requested) { // the newest requests first, because the answers to the oldest are probably in transit
-			if f.pending == 1 { // request a file from at most two sources at a time
+			if f.pending == 1 && !f.isVerifying { // request a file from at most two sources at a time
 				pick(f)
 			}
 		}
@@ -477,6 +539,7 @@ func (q *smallQueue) assignFiles(s Source, n int, idle bool) []*SmallFile {
 
 // requeueFailed returns a file to the queue if no other source may still send it.
 func (q *smallQueue) requeueFailed(f *SmallFile) {
+	q.hasFailed = true
 	f.pending--
 	if f.pending == 0 && !f.done {
 		q.waiting = append(q.waiting, f)
@@ -496,6 +559,10 @@ func (q *smallQueue) markArrived(f *SmallFile) (first bool) {
 // takeUnavailable removes and returns the waiting files that can't be downloaded, because each of the given sources
 // was already asked for them.
 func (q *smallQueue) takeUnavailable(live []Source) (lost []*SmallFile) {
+	if len(live) > 0 && !q.hasFailed {
+		return nil
+	}
+
 	q.waiting = slices.DeleteFunc(q.waiting, func(f *SmallFile) bool {
 		for _, s := range live {
 			if !slices.Contains(f.tried, s) {

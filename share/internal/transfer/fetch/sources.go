@@ -190,19 +190,20 @@ func (ss *SourceSet) CountReceived(s Source, bytes int64) {
 		return
 	}
 
+	via := s.Via()
 	ss.mu.Lock()
 	st := ss.stats[s.Peer()]
 	if st == nil {
-		st = &report.SourceStat{Peer: s.Peer(), Via: s.Via()}
+		st = &report.SourceStat{Peer: s.Peer()}
 		ss.stats[s.Peer()] = st
 	}
 	st.Bytes += bytes
-	st.Via = s.Via() // a better connection may have replaced the first one
+	st.Via = via // a better connection may have replaced the first one
 	ss.right[s.Peer()]++
 	ss.mu.Unlock()
 
 	// This may wait for the function that receives progress reports, so ss.mu is not held.
-	ss.Meter.Gave(report.SourceKey{Peer: s.Peer()}, s.Via(), bytes)
+	ss.Meter.Gave(report.SourceKey{Peer: s.Peer()}, via, bytes)
 }
 
 // Report returns the bytes from each source, most first, and the peers and mirrors that were dropped for
