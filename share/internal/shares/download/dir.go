@@ -9,6 +9,7 @@ import (
 	"math"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -33,6 +34,13 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 	if _, err := at.parent.Lstat(at.base); errors.Is(err, fs.ErrNotExist) { // an existing copy may be nearly complete
 		d.sources.ExpectBytes(ctx, t.Size) // more connections open while the attributes are downloaded
 	}
+
+	// A new directory needs the versions only at its end, so its first file does not wait for them.
+	awaitFiles := sync.OnceValues(t.FileVersions)
+	var reading sync.WaitGroup
+	reading.Go(func() { awaitFiles() }) // the next call returns the same result
+	defer reading.Wait()
+
 	// The attributes are downloaded before the files, because the catalog records the modification time of each
 	// saved file, which must not change later.
 	t.ID = c.ID
@@ -54,10 +62,7 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 		got.Path = at.path
 	}
 
-	f, err := d.newFolder(c, t, at)
-	if err != nil {
-		return err
-	}
+	f := &folder{Download: d, tree: t, at: at, origin: d.describeOrigin(c, d.options.Path), awaitFiles: awaitFiles}
 	err = f.saveTree(ctx)
 	got.Size = t.Size // without the files behind links
 	if err != nil {

@@ -25,7 +25,9 @@ type folder struct {
 	tree   *saving.Tree
 	at     target
 	origin catalog.CopyOf
-	files  catalog.FileVersions // of the download
+
+	awaitFiles func() (catalog.FileVersions, error) // returns the result of Tree.FileVersions
+	files      catalog.FileVersions                 // of the download, with its links; set by loadVersions
 
 	// Set by reviewExisting.
 	earlier catalog.FileVersions // versions that earlier downloads have saved, and that a later one may replace
@@ -35,9 +37,12 @@ type folder struct {
 	extra   report.FileList
 }
 
-func (d *Download) newFolder(c resolve.Candidate, t *saving.Tree, at target) (*folder, error) {
-	files, err := t.Versions()
-	return &folder{Download: d, tree: t, at: at, origin: d.describeOrigin(c, d.options.Path), files: files}, err
+func (f *folder) loadVersions() (err error) {
+	f.files, err = f.awaitFiles()
+	if links := f.tree.LinkVersions(); len(links) > 0 {
+		f.files = catalog.MergeVersions(f.files, links)
+	}
+	return err
 }
 
 func (d *Download) describeOrigin(c resolve.Candidate, part names.Path) catalog.CopyOf {
@@ -68,7 +73,10 @@ func (f *folder) saveTree(ctx context.Context) error {
 		}
 	}
 	err := CheckArrived(f.at.parent, f.at.base, f.at.path, f.tree.Save(ctx, f.at.parent, f.at.base, f.at.path))
-	return f.offerOtherName(err, f.at.path, f.isUpdatableCopy)
+	if err != nil {
+		return f.offerOtherName(err, f.at.path, f.isUpdatableCopy)
+	}
+	return f.loadVersions()
 }
 
 // findRecord returns the record of the directory at path, if it has the origin of this download.
@@ -82,6 +90,10 @@ func (f *folder) findRecord(path string) (catalog.SavedDir, bool) {
 
 // reviewExisting implements saving.Tree.Review. After an error, nothing has changed.
 func (f *folder) reviewExisting(ctx context.Context) (plan saving.Plan, err error) {
+	if err := f.loadVersions(); err != nil {
+		return plan, err
+	}
+
 	saved, recorded := f.findRecord(f.at.path)
 	known := catalog.MergeVersions(saved.Files, saved.Others)
 	found, err := f.tree.Compare(ctx, known, saved.Found, f.options.Force)
@@ -201,7 +213,11 @@ func (f *folder) isUpdatableCopy(path string) bool {
 	}
 	shares, err := f.findOwnShares(path, f.origin.ID)
 	isFrozen := slices.ContainsFunc(shares, func(s ownShare) bool { return s.isFrozen })
-	return err == nil && !isFrozen && saving.JudgeKinship(saved.Files, f.files) == saving.KinClose
+	if err != nil || isFrozen {
+		return false
+	}
+	err = f.loadVersions()
+	return err == nil && saving.JudgeKinship(saved.Files, f.files) == saving.KinClose
 }
 
 // readBirthTime returns the value for catalog.SavedDir.Born.

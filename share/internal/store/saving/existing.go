@@ -36,8 +36,8 @@ type Comparison struct {
 	Obstacle error
 }
 
-// Versions returns the files and links of the wanted part, including those that the patterns leave out. Set Attrs first.
-func (t *Tree) Versions() (catalog.FileVersions, error) {
+// FileVersions returns the files of the wanted part, including those that the patterns leave out. It may run beside Save.
+func (t *Tree) FileVersions() (catalog.FileVersions, error) {
 	all := make([]catalog.FileVersion, 0, t.Files)
 	for e, err := range t.listing.Entries() {
 		if err != nil {
@@ -47,10 +47,15 @@ func (t *Tree) Versions() (catalog.FileVersions, error) {
 			all = append(all, catalog.NewFileVersion(relative, e.ID))
 		}
 	}
+	return catalog.MergeVersions(all), nil
+}
+
+// LinkVersions is like FileVersions for the links, but unsorted. Set Attrs first.
+func (t *Tree) LinkVersions() (all []catalog.FileVersion) {
 	for _, l := range t.listClaimedLinks() {
 		all = append(all, catalog.NewFileVersion(names.Path(l.Path), symlinks.VersionOf(l.Target)))
 	}
-	return catalog.MergeVersions(all), nil
+	return all
 }
 
 // Compare reads the files in the existing directory that are wanted, several at a time. known has the versions that earlier
@@ -145,7 +150,7 @@ func (t *Tree) identifyFile(ctx context.Context, local string, isWorthReading fu
 }
 
 // ExtraFiles yields the local paths of the files in the existing directory that are not part of the download. listed is the
-// result of Versions. Only Tree.Review may call it, after Compare.
+// result of FileVersions, with the links. Only Tree.Review may call it, after Compare.
 func (t *Tree) ExtraFiles(ctx context.Context, listed catalog.FileVersions) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		renamed := map[string]bool{}
