@@ -66,6 +66,7 @@ func Main() int {
 		signal.Ignore(syscall.SIGHUP) // a closed terminal may cause two SIGHUPs, and the second one would kill the process
 		stop()
 	})
+	service.TuneGarbageCollection()
 	useTermuxNameServers()
 	enableANSIEscapes(os.Stdout)
 	enableANSIEscapes(os.Stderr)

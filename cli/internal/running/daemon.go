@@ -84,7 +84,6 @@ func runDaemonUntilRestart(ctx context.Context, con *console.Console, s *config.
 	}
 	ownsProcess := con.IO.Machine == nil // simulated machines share one process
 	if ownsProcess && !restarted {
-		service.LimitHeapGrowth()
 		sending.RemoveAbandonedSpools(os.TempDir())
 	}
 	if ownsProcess {

@@ -6,6 +6,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"github.com/p2pshare/p2pshare/node/chans"
 )
 
 // By default, Go lets the heap grow to twice the live data before it collects garbage. This doubles the memory use of a
@@ -18,27 +20,85 @@ const (
 	garbageMin = 32 << 20
 )
 
-// LimitHeapGrowth applies the limits above to the whole process, so only a program's main command may call
+// With a small heap, a transfer or an add of many files would cause dozens of collections a second. So while collections follow each other
+// within busyFor, the heap may grow to busyHeapGoal. The memory is returned to the system when they have stopped.
+const (
+	busyHeapGoal   = 24 << 20
+	busyPercentMax = 400 // Go multiplies its minimum heap of 4 MiB by the percentage
+	busyFor        = 5 * time.Second
+)
+
+// TuneGarbageCollection applies the limits above to the whole process, so only a program's main function may call
 // it. It does nothing if GOGC or GOMEMLIMIT is set.
-func LimitHeapGrowth() {
+func TuneGarbageCollection() {
 	if os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" {
 		return
 	}
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	set := 100
-	// Each collection finds this unreferenced object and runs its finalizer, which can then read the size of
-	// the live data.
+
+	// Each collection finds this unreferenced object and runs its finalizer.
 	type sentinel struct{ _ [16]byte }
+	collections := make(chan struct{}, 1)
 	var collected func(*sentinel)
 	collected = func(s *sentinel) {
-		metrics.Read(live)
-		if percent := gcPercentForHeap(live[0].Value.Uint64()); percent != set {
-			set = percent
-			debug.SetGCPercent(percent)
-		}
+		chans.TrySend(collections, struct{}{})
 		runtime.SetFinalizer(s, collected)
 	}
 	runtime.SetFinalizer(new(sentinel), collected)
+
+	go keepAdjustingCollector(collections, collector{measureLiveHeap, debug.SetGCPercent, debug.FreeOSMemory}) // it ends with the process
+}
+
+// collector is the garbage collector.
+type collector struct {
+	measureLive func() (bytes uint64)
+	setPercent  func(int) (previous int)
+	freeMemory  func()
+}
+
+func measureLiveHeap() (bytes uint64) {
+	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	metrics.Read(live)
+	return live[0].Value.Uint64()
+}
+
+// keepAdjustingCollector sets the percentage after each collection, and at the end of a busy time, until collections is closed.
+func keepAdjustingCollector(collections <-chan struct{}, gc collector) {
+	percent := 100
+	isBusy := false
+	var calm <-chan time.Time // nil unless there was a collection within busyFor
+	for {
+		select {
+		case _, isOpen := <-collections:
+			if !isOpen {
+				return
+			}
+			isBusy = calm != nil
+			calm = time.After(busyFor)
+		case <-calm:
+			if isBusy {
+				gc.freeMemory() // before the percentage falls, because that would cause another collection, which would look busy
+			}
+			isBusy = false
+			calm = nil
+		}
+
+		choose := gcPercentForHeap
+		if isBusy {
+			choose = gcPercentWhileBusy
+		}
+		if next := choose(gc.measureLive()); next != percent {
+			percent = next
+			gc.setPercent(percent)
+		}
+	}
+}
+
+// gcPercentWhileBusy is like gcPercentForHeap, but lets a small heap grow to busyHeapGoal.
+func gcPercentWhileBusy(live uint64) int {
+	if 2*live >= busyHeapGoal {
+		return gcPercentForHeap(live)
+	}
+	return int(min(busyPercentMax, 100*(busyHeapGoal-live)/max(1, live)))
 }
 
 // gcPercentForHeap returns the GC percentage (GOGC) for this amount of live data: at most Go's default of 100,
