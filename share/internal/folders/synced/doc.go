@@ -30,7 +30,7 @@
 //	pause.go, settle.go      pauses a folder; syncs it once, with the steps in settle_here.go
 //	withdraw.go, withhold.go forgets the entries that a new rule excludes; checks each upload against the rules
 //	hidden.go                keeps excluded entries off the screens
-//	readings.go              hashes large files beside the loop
+//	readings.go, ready.go    hash large or many files beside the loop; enter the results without another walk
 //	doubts.go, backup.go     which changes are doubtful, and the user's answers; restored backups
 //	unasked.go               names a loss of most files that has needed no question
 //	jobs.go, progress.go     the running downloads

@@ -75,15 +75,16 @@ func (u *update) isIncluded(p names.Path, id content.ID) bool {
 }
 
 // isIgnoreFileChanging reports whether an ignore file of a directory has just lost lines, as while an editor saves it,
-// or whether another one is still to arrive.
-func (s *scan) isIgnoreFileChanging(in *os.Root, dir names.Path) bool {
-	return slices.ContainsFunc(s.state.IgnoreFiles[dir], func(p names.Path) bool {
-		was := s.state.Here.Get(p)
-		wanted := s.state.Get(p).ID
+// or whether another one is still to arrive. local is the path of the directory in root.
+func (sn *scanner) isIgnoreFileChanging(root *os.Root, dir names.Path, local string) bool {
+	s := sn.store.state
+	return slices.ContainsFunc(s.IgnoreFiles[dir], func(p names.Path) bool {
+		was := s.Here.Get(p)
+		wanted := s.Get(p).ID
 		if wanted.IsZero() {
 			return false
 		}
-		info, err := in.Lstat(s.state.FindLocalName(p))
+		info, err := root.Lstat(index.JoinPath(local, s.FindLocalName(p)))
 		return err != nil || (osfile.IsRegular(info) && (wanted != was.ID || info.Size() < was.Identity.Size))
 	})
 }

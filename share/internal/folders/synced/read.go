@@ -56,8 +56,9 @@ func (s *scan) hashAndShareFound() error {
 
 // readByScan is what a scan has read by itself.
 type readByScan struct {
-	files, bytes int64
-	recent       []string // the local paths of those that were just written
+	files  int
+	bytes  int64
+	recent []string // the local paths of those that were just written
 }
 
 // lookUpOrHashFile hashes a file, unless it was only moved, or was hashed before. If that would take long, it returns readings.ErrReading.
@@ -76,7 +77,7 @@ func (s *scan) lookUpOrHashFile(e *foundFile, moved map[disk.Identity]content.ID
 	if !file.Record.ID.IsZero() {
 		return file, nil
 	}
-	if now.Size > quickFileBytes || s.read.files >= quickFiles || s.read.bytes+now.Size > quickBytes {
+	if now.Size > quickFileBytes || s.read.files >= QuickFiles || s.read.bytes+now.Size > quickBytes {
 		if now.Size > quickFileBytes || s.wasHeld[e.local] { // a file that stays in use must not keep a reader busy
 			if err := s.reader.CheckReadyToSend(e.local); err != nil {
 				return file, err

@@ -20,16 +20,19 @@ import (
 // A scan reads only a little by itself. Large files, and the rest of many small ones, are read beside the loop. A later scan
 // takes the result.
 
+// A scan reads at most QuickFiles files with quickBytes in all, and none above quickFileBytes.
 const (
-	// A scan reads at most quickFiles files with quickBytes in all, and none above quickFileBytes.
-	quickFiles     = 2000
 	quickBytes     = 32 << 20
 	quickFileBytes = 8 << 20
-	// resultsMax is the number of results that one scan takes.
-	resultsMax = placing.GroupMax
 )
 
-// surplusFile is a new small file of a scan that has found foundMax others already. It would be read beside the loop in any case,
+// Only tests change these.
+var (
+	QuickFiles = 2000
+	ResultsMax = placing.GroupMax // the number of results that one scan takes
+)
+
+// surplusFile is a new small file of a scan that has found many others already. It would be read beside the loop in any case,
 // so the scan keeps only a fifth of a foundFile.
 type surplusFile struct {
 	file   *readings.File
@@ -37,12 +40,10 @@ type surplusFile struct {
 	unsure bool
 }
 
-const foundMax = quickFiles + resultsMax
-
 // addToSurplus reports whether it has taken an entry that would otherwise be added to s.found.
 func (s *scan) addToSurplus(at place, was state.LocalFile) bool {
 	_, named := s.scope[at.local]
-	if len(s.found) < foundMax || named || was != (state.LocalFile{}) || at.info.IsDir() || at.info.Size() > quickFileBytes || s.wasHeld[at.local] || excludes.IsIgnoreFile(at.local) {
+	if len(s.found) < QuickFiles+ResultsMax || named || was != (state.LocalFile{}) || at.info.IsDir() || at.info.Size() > quickFileBytes || s.wasHeld[at.local] || excludes.IsIgnoreFile(at.local) {
 		return false
 	}
 	s.surplus = append(s.surplus, surplusFile{&readings.File{Local: at.local, Found: disk.IdentityOf(at.info)}, at.path, at.unsure})
@@ -61,21 +62,31 @@ func (s *scan) moveSurplusToFound() {
 	s.surplus = nil
 }
 
-// scheduleReadings adds the files that were read to the next scan. While deletions wait, it adds all, because any of them may be
-// the successor of a deleted file.
-func (sn *scanner) scheduleReadings() {
+// scheduleReadings gives the files that were read to the next scan. It returns them if that scan needs no walk, and otherwise adds them
+// to its scope. While deletions wait, it adds all, because any of them may be the successor of a deleted file.
+func (sn *scanner) scheduleReadings(root *os.Root) (ready []*foundFile) {
 	ended := sn.firstReaderEnded.Load()
-	locals, more := sn.unread.readings.ListDone(resultsMax)
+	done, more := sn.unread.readings.ListDone(ResultsMax)
 	sn.triedAll = ended && !more
-	if sn.guard.delayed {
-		locals = sn.unread.readings.ListAll()
-	}
-	for _, local := range locals {
-		sn.schedule.scanPath(local, false)
-	}
 	if more {
 		sn.wakeUp()
 	}
+
+	switch {
+	case sn.guard.delayed:
+		for _, local := range sn.unread.readings.ListAll() {
+			sn.schedule.scanPath(local, false)
+		}
+		return nil
+	case !sn.schedule.hasScan() && !sn.guard.losses.IsAsking():
+		if ready, ok := sn.prepareWithoutWalk(root, done); ok {
+			return ready
+		}
+	}
+	for _, file := range done {
+		sn.schedule.scanPath(file.Local, false)
+	}
+	return nil
 }
 
 // startReader begins to read the files that nobody reads yet, the large ones last.
@@ -131,7 +142,7 @@ func (sn *scanner) readFiles(ctx context.Context, root *os.Root, files []*readin
 
 // readNextGroup reads the first files, and returns them.
 func (sn *scanner) readNextGroup(ctx context.Context, root *os.Root, files []*readings.File, meter *report.Meter) []*readings.File {
-	return readings.ReadGroup(files[:min(len(files), resultsMax)], quickFileBytes, retryMin, func(next iter.Seq[*readings.File]) {
+	return readings.ReadGroup(files[:min(len(files), ResultsMax)], quickFileBytes, retryMin, func(next iter.Seq[*readings.File]) {
 		reader := sn.newReader(root)
 		defer reader.Close()
 		for one := range next {
@@ -140,7 +151,7 @@ func (sn *scanner) readNextGroup(ctx context.Context, root *os.Root, files []*re
 			if !sn.unread.readings.Has(one.Local) {
 				err = report.ErrModified
 			} else if err == nil {
-				file, err = reader.HashFile(ctx, one.Local, func(n int) { meter.Add(int64(n)) })
+				file, one.Info, err = reader.HashAndStatFile(ctx, one.Local, func(n int) { meter.Add(int64(n)) })
 			}
 			one.Hashed = &file
 			one.Err = err

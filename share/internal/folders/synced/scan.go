@@ -139,14 +139,16 @@ func (sn *scanner) scanChanges(ctx context.Context, root *os.Root) error {
 		return err
 	}
 	sn.retryUnreadable()
-	sn.scheduleReadings()
-	if !sn.schedule.hasScan() {
+	ready := sn.scheduleReadings(root)
+	if !sn.schedule.hasScan() && len(ready) == 0 {
 		return sn.startReader(ctx, root)
 	}
 	s := sn.newScan(ctx, root)
 	_, whole := s.scope["."]
 	if whole {
 		sn.disk.dirNames = disk.NameCache{}
+	} else {
+		s.found = slices.Clone(ready)
 	}
 	start := time.Now()
 	err := s.findChanges(whole)
@@ -155,6 +157,9 @@ func (sn *scanner) scanChanges(ctx context.Context, root *os.Root) error {
 		err = s.enterChanges(whole)
 	}
 	if err != nil {
+		for _, e := range ready {
+			sn.schedule.scanPath(e.local, false)
+		}
 		for local, written := range s.scope {
 			sn.schedule.scanPath(local, written)
 		}

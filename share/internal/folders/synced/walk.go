@@ -48,7 +48,7 @@ func (s *scan) walkDir(dir place) error {
 	if err != nil {
 		return err
 	}
-	dir.unsure = dir.unsure || s.isIgnoreFileChanging(in, dir.path)
+	dir.unsure = dir.unsure || s.isIgnoreFileChanging(in, dir.path, ".")
 	for i, name := range entries {
 		local := index.JoinPath(dir.local, name)
 		_, inScope := s.scope[local]

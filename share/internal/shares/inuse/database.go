@@ -75,6 +75,10 @@ func readFileStart(root *os.Root, local string, length int) (start string, size 
 	return string(data), info.Size(), err
 }
 
+// mayBeDatabase reports whether it is worth looking for the logs of a file, which takes longer than reading a small one. Between two
+// writes a database consists of whole pages, also if it is encrypted.
+func mayBeDatabase(file disk.Identity) bool { return file.Size%pageSizeMin == 0 || !IsAtRest(file) }
+
 // CheckDatabaseLogs returns an error that matches ErrInUse if local is a database that is incomplete without its log.
 func CheckDatabaseLogs(root *os.Root, local string) error {
 	for _, log := range []string{local + walSuffix, local + undoSuffix} {

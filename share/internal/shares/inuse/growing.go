@@ -25,6 +25,11 @@ const (
 // ErrGrowing is the problem of a file that is not at rest yet. It matches ErrInUse.
 var ErrGrowing = newInUseError("entry.growing", "a program may still be writing it; it is sent when it has not changed for %d seconds", restFor/time.Second)
 
+// IsAtRest reports whether the times of a file prove that no program has changed it lately.
+func IsAtRest(file disk.Identity) bool {
+	return !file.Settable() && time.Since(time.Unix(0, file.Ctime)) >= restFor
+}
+
 // Look is what one look at a file shows.
 type Look struct {
 	Identity disk.Identity

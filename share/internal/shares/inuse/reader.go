@@ -35,33 +35,42 @@ type Reader struct {
 func (r *Reader) Close() { r.parent.Close() }
 
 // HashFile returns ErrInUse if the file may be incomplete, and ErrChangedMeanwhile if it changes. It calls hashed like disk.Hash.
-func (r *Reader) HashFile(ctx context.Context, local string, hashed func(n int)) (h catalog.HashedFile, err error) {
+func (r *Reader) HashFile(ctx context.Context, local string, hashed func(n int)) (catalog.HashedFile, error) {
+	h, _, err := r.HashAndStatFile(ctx, local, hashed)
+	return h, err
+}
+
+// HashAndStatFile is like HashFile, and also describes the file as it was after the reading.
+func (r *Reader) HashAndStatFile(ctx context.Context, local string, hashed func(n int)) (h catalog.HashedFile, _ fs.FileInfo, err error) {
 	in, file, info, err := r.openFile(local)
 	if err != nil {
-		return h, err
+		return h, nil, err
 	}
 	defer file.Close()
+
 	before := disk.IdentityOf(info)
 	start := time.Now()
 	if before.Size > content.GroupSize || disk.HasWriter(file) { // for other files, the check after reading is enough
 		if err := r.checkOpenFile(in, local, file, info); err != nil {
-			return h, err
+			return h, nil, err
 		}
 	}
+
 	h.Path = filepath.Join(r.Dir, filepath.FromSlash(local))
 	h.Record.Identity = before.SettledInPlace(false, start)
 	h.Record.ID, h.Outboard, err = disk.Hash(ctx, file, before.Size, true, hashed)
 	if err != nil {
-		return h, err
+		return h, nil, err
 	}
+
 	info, err = disk.StatOpen(file)
 	if err != nil {
-		return h, err
+		return h, nil, err
 	}
 	if disk.IdentityOf(info) != before {
 		err = ErrChangedMeanwhile
 	}
-	return h, cmp.Or(err, r.checkOpenFile(in, local, file, info))
+	return h, info, cmp.Or(err, r.checkOpenFile(in, local, file, info))
 }
 
 // CheckReadyToSend returns an error that matches ErrInUse if a file may be incomplete now.
@@ -94,8 +103,10 @@ func (r *Reader) checkOpenFile(in *os.Root, local string, file *os.File, info fs
 			return ErrInUse
 		}
 	}
-	if err := CheckDatabaseLogs(in, path.Base(local)); err != nil {
-		return err
+	if mayBeDatabase(disk.IdentityOf(info)) {
+		if err := CheckDatabaseLogs(in, path.Base(local)); err != nil {
+			return err
+		}
 	}
 	return r.Growing.CheckAtRest(local, lookAtFile(file, info, hidden), time.Now())
 }

@@ -7,6 +7,7 @@ package readings
 import (
 	"cmp"
 	"errors"
+	"io/fs"
 	"maps"
 	"path"
 	"slices"
@@ -38,8 +39,9 @@ type Queue struct {
 type File struct {
 	Local string
 	Found disk.Identity
-	// The reader sets Hashed and Err before it calls Finish.
+	// The reader sets Hashed, Info and Err before it calls Finish.
 	Hashed *catalog.HashedFile
+	Info   fs.FileInfo // after the reading; may be nil after an error
 	Err    error
 
 	number        int64 // of the files that were added before
@@ -137,23 +139,21 @@ func (q *Queue) ListAll() []string {
 	return slices.Collect(maps.Keys(q.byLocal))
 }
 
-// ListDone returns the local paths of the first files that have results, and whether there may be more.
-func (q *Queue) ListDone(limit int) (locals []string, more bool) {
+// ListDone returns the first files that have results, and whether there may be more.
+func (q *Queue) ListDone(limit int) (listed []*File, more bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	var listed []*File
 	seen := 0
 	for ; seen < len(q.done) && len(listed) < limit; seen++ {
 		if f := q.done[seen]; q.byLocal[f.Local] == f {
 			listed = append(listed, f)
-			locals = append(locals, f.Local)
 		}
 	}
 	more = seen < len(q.done)
 	clear(q.done[:seen])
 	q.done = q.done[seen-len(listed):]
 	copy(q.done, listed)
-	return locals, more
+	return listed, more
 }
 
 // BeginReader returns the files that wait, those above largeBytes last. It returns none if there are too many readers. Otherwise

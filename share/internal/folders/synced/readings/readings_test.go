@@ -21,7 +21,12 @@ func TestResultsAreListedInOrderUntilTheyAreTaken(t *testing.T) {
 	q.Finish(files)
 	check := func(wantMore bool, want ...string) {
 		t.Helper()
-		if got, more := q.ListDone(2); !slices.Equal(got, want) || more != wantMore {
+		done, more := q.ListDone(2)
+		var got []string
+		for _, f := range done {
+			got = append(got, f.Local)
+		}
+		if !slices.Equal(got, want) || more != wantMore {
 			t.Errorf("ListDone = %q, %t; want %q, %t", got, more, want, wantMore)
 		}
 	}

@@ -1,0 +1,58 @@
+package synced
+
+import (
+	"os"
+
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/readings"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/state"
+	"github.com/p2pshare/p2pshare/share/internal/shares/inuse"
+	"github.com/p2pshare/p2pshare/share/names"
+)
+
+// A new file that was at rest from the walk to the end of its reading is entered without another walk. A later change is then found
+// like that of any other file in the index.
+
+// readyFiles collects the entries for a scan without a walk.
+type readyFiles struct {
+	*scanner
+	state   *state.Folder
+	root    *os.Root
+	found   []*foundFile
+	checked map[names.Path]bool // the directories that prepareDir has accepted
+}
+
+// prepareWithoutWalk returns what a walk would find of the files that were read. ok is false if any of them needs that walk.
+func (sn *scanner) prepareWithoutWalk(root *os.Root, done []*readings.File) (found []*foundFile, ok bool) {
+	r := &readyFiles{scanner: sn, state: sn.store.state, root: root, checked: map[names.Path]bool{}}
+	for _, file := range done {
+		p := r.state.ParseLocalPath(file.Local)
+		wasAtRest := file.Err == nil && file.Hashed.Record.Identity == file.Found && inuse.IsAtRest(file.Found)
+		if !wasAtRest || !r.isSimplyNew(p, file.Local) || !r.prepareDir(index.Parent(p)) {
+			return nil, false
+		}
+		r.found = append(r.found, &foundFile{place: place{path: p, local: file.Local, info: file.Info}})
+	}
+	return r.found, true
+}
+
+// isSimplyNew reports whether nothing else is known about an entry than that a walk has found it.
+func (r *readyFiles) isSimplyNew(p names.Path, local string) bool {
+	_, hasProblem := r.unread.problems[local]
+	isUnknown := r.state.Get(p) == index.Version{} && r.state.Here.Get(p) == state.LocalFile{}
+	return isUnknown && !hasProblem && !r.late[local] && !r.written[local] && r.state.FindLocalPath(p) == local
+}
+
+// prepareDir reports whether new files may be entered in a directory.
+func (r *readyFiles) prepareDir(dir names.Path) bool {
+	if r.checked[dir] {
+		return true
+	}
+	local := r.state.FindLocalPath(dir)
+	if (dir != "." && !r.prepareDir(index.Parent(dir))) || r.isIgnoreFileChanging(r.root, dir, local) {
+		return false
+	}
+
+	r.checked[dir] = dir == "." || r.state.Here.Get(dir).ID == index.Dir
+	return r.checked[dir]
+}
