@@ -83,6 +83,8 @@ func (d *SyncedDir) Remedy(dir string) string {
 		return "switch on a device that has these files, and run p2pshare daemon there"
 	case d.ProblemKey == report.KeySyncNoAnswer:
 		return "switch on another device of this folder, and run p2pshare daemon there"
+	case d.ProblemKey == report.KeySyncEarlyIndex:
+		return "switch on the device that has begun the folder, and run p2pshare daemon there"
 	case d.ProblemKey == report.KeySyncRemoved:
 		return "p2pshare sync DIR on another device prints a code; or end it here with p2pshare sync --stop " + dir
 	case d.Kind == fault.KindNoSpace:

@@ -12,6 +12,7 @@ const (
 	KeySyncNotSaved   = "sync.not_saved"
 	KeySyncWaitsFor   = "sync.waits_for"
 	KeySyncNoAnswer   = "sync.no_answer"
+	KeySyncEarlyIndex = "sync.early_index"
 	KeySyncRemoved    = "sync.removed"
 	KeySyncNotUpdated = "sync.not_updated"
 

@@ -129,7 +129,7 @@ type SyncedDevice struct {
 	// only after settling: it was online, but has not confirmed a scan of its folder, so its newest changes may be missing
 	Unchecked bool `json:"unchecked,omitempty"`
 
-	Reading bool `json:"reading,omitempty"` // it sends the files of a new folder when it has read them all
+	Reading bool `json:"reading,omitempty"` // it has begun the folder, and has not read all of its files yet
 
 	Connecting bool `json:"connecting,omitempty"` // this device has just started, and does not know yet whether it is online
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/internal/folders/placing"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/shares/watch"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -178,6 +179,7 @@ type progress struct {
 	waits       bool // changes of the user can't be sent
 	asks        bool
 	partial     bool
+	early       bool // its index is; see early.go
 	files, away int64
 }
 
@@ -185,6 +187,7 @@ type progress struct {
 func (b *board) measureProgress() progress {
 	now := progress{missing: b.status.Missing, behind: !b.settled || b.status.Missing > 0,
 		waits: b.status.Held > 0, asks: b.status.State == report.FollowAsking}
+	now.early = b.store.record.Reading || b.store.record.EarlyStamp != index.Stamp{}
 	if b.store.state != nil {
 		now.partial = b.store.state.HasChoices()
 		if now.partial || b.store.record.HasOwnRules() { // the others count what it lacks

@@ -37,6 +37,7 @@ func (s *scan) enterChanges(whole bool) error {
 		return err
 	}
 	s.holdBackUnsureEdits()
+	s.holdBackUnreadDirs()
 	s.dropNewlyExcluded()
 	s.examineGitFiles()
 	s.markRenamedCopiesGone()

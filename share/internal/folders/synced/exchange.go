@@ -51,7 +51,7 @@ type device struct {
 	excludes bool
 	asks     bool
 	paused   bool   // as its last greeting has said
-	reading  bool   // the same
+	reading  bool   // the same, or its last answer to a pull
 	conn     string // ID of the connection of the stream
 
 	hangUp     func()        // ends the open stream; nil: there is none
@@ -102,6 +102,8 @@ type delivery struct {
 	merged chan struct{} // closed by the loop
 
 	apartSince time.Time // the device was offline from then on; zero: it was not
+	isEarly    bool      // see early.go
+	hasRest    bool      // see completesEarlyIndex
 }
 
 // takeNews empties the inbox, and reports whether missing files should be tried again. The caller holds mu.

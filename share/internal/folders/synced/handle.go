@@ -154,6 +154,11 @@ func (l *loop) runTask(root *os.Root) {
 	if t := l.task; t != nil && t.run != nil && !t.ran {
 		t.ran = true
 		t.err = l.guard.findQuestion()
+		l.store.withLock(func() {
+			if t.err == nil && l.exchange.awaitsRest() {
+				t.err = errEarlyIndex
+			}
+		})
 		if t.err == nil {
 			t.err = t.run(Editor{l.store.state, l.updater.newUpdate(root)})
 		}
@@ -172,11 +177,12 @@ func (l *loop) endTask(updateErr error) {
 	if !t.ran {
 		t.err = updateErr
 	}
+	lacksIndex := t.err == errNoAnswer || t.err == errEarlyIndex
 	if isQuestion(t.err) {
 		t.err = newRefusal(report.KeySyncAnswerFirst, "%s waits for your answer: %v", names.Escape(l.dir), t.err)
-	} else if name := l.exchange.nameReadingDevice(); t.err == errNoAnswer && name != "" {
+	} else if name := l.exchange.nameReadingDevice(); lacksIndex && name != "" {
 		t.err = newRefusal("sync.no_index", "%s is still reading its files: try again when the folder is up to date", name)
-	} else if t.err == errNoAnswer {
+	} else if lacksIndex {
 		t.err = fmt.Errorf("%w: %w", t.err, report.ErrUnreachable)
 	}
 	l.task = nil

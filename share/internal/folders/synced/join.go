@@ -242,7 +242,7 @@ func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, e
 		return dir, f.exchange.rejoinFolder(o.From, known)
 	}
 	s.dropJournalOfOtherDir(known.FolderID, dir)
-	return dir, s.createFolder(known.FolderID, state.Record{Dir: dir, Name: o.Sync.Name, Exclude: exclude, Members: known.ListEnvelopes(), Joining: true, Only: only})
+	return dir, s.createFolder(known.FolderID, state.Record{Dir: dir, Name: o.Sync.Name, Exclude: exclude, Members: known.ListEnvelopes(), Joining: true, Invited: true, Only: only})
 }
 
 // askToJoin asks the inviting device to add this device to the folder. It returns the members, including this device.

@@ -54,6 +54,7 @@ type loop struct {
 	task     *task     // that this update runs; may be nil
 	tidied   time.Time // when expireOld last ran
 	recorded time.Time // when storeRecordIfChanged last ran
+	hasRest  bool      // the state has the rest of an early index, and the record does not say so yet
 }
 
 // newLoop gives each part of the loop the others that it needs.
@@ -175,6 +176,10 @@ func (l *loop) updateOnce(ctx context.Context) (err error) {
 	if err := l.store.saveState(root); err != nil {
 		return err
 	}
+	if l.hasRest {
+		l.hasRest = false
+		l.store.saveIndexComplete()
+	}
 	if err := l.updater.applyFirstChoice(root); err != nil {
 		return err
 	}
@@ -242,6 +247,7 @@ func (l *loop) replaceState(loaded *state.Folder) (err error) {
 	l.schedule.applyNow()
 	l.served.verified = false
 	l.scanner.compared = false
+	l.hasRest = false
 	l.board.kept.NoteAdded()  // they may have been counted while the disk was away
 	defer l.board.news.Ring() // the streams end, because their devices believe that this one knows other stamps
 	defer l.exchange.restartPulls()
@@ -262,10 +268,18 @@ func (l *loop) replaceState(loaded *state.Folder) (err error) {
 func (l *loop) mergeReceivedNews() (heard bool) {
 	l.store.mu.Lock()
 	defer l.store.mu.Unlock()
+	if l.store.record.Reading && !l.store.record.Joining {
+		return false // they may be about files that are not read yet
+	}
+
 	defer l.guard.guardIgnoreFiles()()
 	inbox, retry := l.exchange.takeNews()
 	for _, d := range inbox {
 		if d.state == l.store.state {
+			if d.isEarly && len(d.state.Known) == 0 && !l.store.record.Reading {
+				l.store.saveEarlyIndex(d.news.Known)
+			}
+			l.hasRest = l.hasRest || d.hasRest
 			l.store.learnNews(d.news, d.apartSince)
 			l.exchange.noteHeard()
 			l.board.unsettle()

@@ -154,7 +154,7 @@ func (x *exchange) pullFrom(ctx context.Context, p peer.ID, d *device, begun *st
 		if own.Known == nil {
 			return messages.ErrBusy // the state is not loaded, or was replaced
 		}
-		answer, err := x.askDevice(c, messages.Summary{Op: messages.OpPull, Digest: digest, Got: begun.Got}, own, messages.VersionsMax)
+		answer, err := x.askDevice(c, messages.Summary{Op: messages.OpPull, Digest: digest, Got: begun.Got, Early: x.acceptsEarlyIndex()}, own, messages.VersionsMax)
 		if err == nil {
 			answer.IndexNews, err = begun.AddPart(own.Known, answer.IndexNews)
 		}
@@ -210,7 +210,7 @@ func (x *exchange) deliverNews(d *device, c *messages.Conn, answer messages.Mess
 	d.online = true
 	d.refusal = nil
 	d.Seen = time.Now().UTC()
-	d.reading = false
+	d.reading = answer.Reading && d == x.findFirstDevice()
 	d.pulledAt = time.Now()
 	d.known = answer.IndexNews.Known
 	d.behind = answer.Behind
@@ -222,9 +222,10 @@ func (x *exchange) deliverNews(d *device, c *messages.Conn, answer messages.Mess
 		d.Partial = answer.Partial
 		x.saveDevices()
 	}
-	if answer.Complete || !asked.Known.Covers(answer.IndexNews.Known) {
+	hasRest := completesEarlyIndex(&x.store.record, answer)
+	if answer.Complete || hasRest || !asked.Known.Covers(answer.IndexNews.Known) {
 		merged = make(chan struct{})
-		x.inbox = append(x.inbox, delivery{answer.IndexNews, asked, merged, apartSince})
+		x.inbox = append(x.inbox, delivery{answer.IndexNews, asked, merged, apartSince, answer.Reading, hasRest})
 		d.merged = merged
 	} else if !changed {
 		return nil

@@ -6,6 +6,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/folders/placing"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/readings"
 	"github.com/p2pshare/p2pshare/share/internal/shares/inuse"
@@ -77,7 +78,8 @@ func (s *scan) lookUpOrHashFile(e *foundFile, moved map[disk.Identity]content.ID
 	if !file.Record.ID.IsZero() {
 		return file, nil
 	}
-	if now.Size > quickFileBytes || s.read.files >= QuickFiles || s.read.bytes+now.Size > quickBytes {
+	hasReadEnough := s.read.files >= QuickFiles || s.read.bytes+now.Size > quickBytes
+	if now.Size > quickFileBytes || (hasReadEnough && !excludes.IsIgnoreFile(e.local)) { // an early index must have the rules
 		if now.Size > quickFileBytes || s.wasHeld[e.local] { // a file that stays in use must not keep a reader busy
 			if err := s.reader.CheckReadyToSend(e.local); err != nil {
 				return file, err

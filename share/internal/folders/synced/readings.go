@@ -30,6 +30,8 @@ const (
 var (
 	QuickFiles = 2000
 	ResultsMax = placing.GroupMax // the number of results that one scan takes
+	// NoteGroupRead is called before the scans get the results of a group. Reading takes no virtual time otherwise.
+	NoteGroupRead = func() {}
 )
 
 // surplusFile is a new small file of a scan that has found many others already. It would be read beside the loop in any case,
@@ -133,6 +135,9 @@ func (sn *scanner) readFiles(ctx context.Context, root *os.Root, files []*readin
 			}
 		}
 		inuse.FsyncFiles(root, recent)
+		if ctx.Err() == nil {
+			NoteGroupRead()
+		}
 		sn.unread.readings.Finish(group)
 		clear(group) // the scans free them
 		sn.wakeUp()

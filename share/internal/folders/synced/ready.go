@@ -7,6 +7,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/readings"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/state"
 	"github.com/p2pshare/p2pshare/share/internal/shares/inuse"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
@@ -43,7 +44,7 @@ func (r *readyFiles) isSimplyNew(p names.Path, local string) bool {
 	return isUnknown && !hasProblem && !r.late[local] && !r.written[local] && r.state.FindLocalPath(p) == local
 }
 
-// prepareDir reports whether new files may be entered in a directory.
+// prepareDir reports whether new files may be entered in a directory. It adds those that holdBackUnreadDirs has left out.
 func (r *readyFiles) prepareDir(dir names.Path) bool {
 	if r.checked[dir] {
 		return true
@@ -53,6 +54,13 @@ func (r *readyFiles) prepareDir(dir names.Path) bool {
 		return false
 	}
 
-	r.checked[dir] = dir == "." || r.state.Here.Get(dir).ID == index.Dir
-	return r.checked[dir]
+	if dir != "." && r.state.Here.Get(dir).ID != index.Dir {
+		info, err := disk.LstatIn(r.root, local)
+		if err != nil || !info.IsDir() || !r.isSimplyNew(dir, local) {
+			return false
+		}
+		r.found = append(r.found, &foundFile{place: place{path: dir, local: local, info: info}})
+	}
+	r.checked[dir] = true
+	return true
 }

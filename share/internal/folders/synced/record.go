@@ -12,6 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/excludes"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/state"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
@@ -159,8 +160,27 @@ func (st *store) saveFirstReading(joining, reading bool) error {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	st.record.Joining = joining
+	st.record.Invited = st.record.Invited && joining
 	st.record.Reading = reading
+	st.trackChanges()
 	return st.saveRecord()
+}
+
+// saveEarlyIndex is called before the first part of an early index is merged. After an error, the stored record still says that the
+// device joins, so it waits for the whole index after a restart. The caller holds mu.
+func (st *store) saveEarlyIndex(known index.Known) {
+	if stamps := known.Beyond(nil); len(stamps) > 0 {
+		st.record.EarlyStamp = stamps[0]
+		st.saveRecord()
+	}
+}
+
+// saveIndexComplete is called when the journals have the rest of an early index.
+func (st *store) saveIndexComplete() {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.record.EarlyStamp = index.Stamp{}
+	st.saveRecord()
 }
 
 // noteFirstChoice records the paths that the user has chosen when joining.

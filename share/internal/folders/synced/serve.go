@@ -115,15 +115,20 @@ func (x *exchange) answerRequest(c *messages.Conn, request messages.Message, par
 		*served = x.store.state
 	}
 	switch {
-	case x.store.state == nil || x.store.state != *served || x.store.record.Reading,
-		request.Op == messages.OpHas && !x.board.knowsOwnFiles():
+	case x.store.state == nil || x.store.state != *served,
+		request.Op == messages.OpHas && (x.store.record.Reading || !x.board.knowsOwnFiles()):
 		return answer, news, messages.ErrBusy
 	case request.Op == messages.OpPull:
+		isEarly, err := x.judgePull(c.Conn().RemotePeer(), request)
+		if err != nil {
+			return answer, news, err
+		}
 		x.holdings.uploadRules.expire() // downloads follow
 		answer = x.board.tellProgress()
 		if d := x.devices[c.Conn().RemotePeer()]; d != nil {
 			d.learned, d.told = d.told, x.board.measureProgress()
 		}
+		answer.Reading = isEarly
 		answer.Partial = x.store.state.HasChoices()
 		answer.Excludes = x.store.record.HasOwnRules()
 		return answer, x.store.state.NewsPartFor(request.IndexNews.Known, request.Digest, request.Got, partLen), nil

@@ -75,6 +75,9 @@ func (st *settlement) run(ctx context.Context) (s report.Synced, err error) {
 	if err := st.meetDevices(ctx); err != nil {
 		return s, err
 	}
+	if err := st.awaitRestOfIndex(ctx); err != nil {
+		return s, err
+	}
 	stamps := st.collectStamps()
 	held, err := st.scanAfterRules(ctx, stamps)
 	if err != nil {
@@ -136,6 +139,20 @@ func (f *folder) awaitIndex(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// awaitRestOfIndex waits while this device has an early index, and a device that may have the rest answers.
+func (f *folder) awaitRestOfIndex(ctx context.Context) error {
+	var isEarly bool
+	f.store.withLock(func() { isEarly = f.exchange.awaitsRest() })
+	if !isEarly {
+		return nil
+	}
+
+	return f.awaitLoop(ctx, func(*loop) (done bool) {
+		f.store.withLock(func() { done = !f.exchange.awaitsRest() || !f.exchange.mayRestArriveSoon() })
+		return done
+	})
 }
 
 // awaitDevices waits until isReady holds, but at most for restMax. isReady is called with mu held.
@@ -366,6 +383,9 @@ func (x *exchange) settleForDevice(ctx context.Context, p peer.ID, request messa
 	}
 	isOnline := func() bool { return x.devices[p] == nil || x.devices[p].online }
 	if err := f.awaitDevices(ctx, isOnline); err != nil { // files are only downloaded from devices that are online
+		return err
+	}
+	if err := f.awaitRestOfIndex(ctx); err != nil {
 		return err
 	}
 

@@ -266,10 +266,15 @@ func (f *folder) describeSettled(held *report.Problems, applied application) rep
 	if s.Err != nil && !waitsForFiles {
 		return s
 	}
+	var isEarly bool
+	f.store.withLock(func() { isEarly = f.exchange.awaitsRest() })
+
 	s.State = report.FollowWaiting
 	s.Held = held.Count
 	s.Missing = applied.missing
 	switch {
+	case isEarly:
+		s.Err = errEarlyIndex
 	case held.Count > 0:
 		s.Err = problems.ExplainWait(report.KeySyncHeld, "sent", held.Count, held.First[0])
 	case applied.reason != nil:

@@ -59,6 +59,11 @@ func (l *loop) reportUpdateResult(err error) {
 	due := l.updater.isApplyDue()
 	asked := l.guard.findQuestion()
 	working := due || l.updater.isWorking()
+	var awaitsRest bool
+	l.store.withLock(func() {
+		awaitsRest = l.exchange.awaitsRest()
+		working = working || (awaitsRest && l.exchange.mayRestArriveSoon())
+	})
 	if !working {
 		l.board.meters.reset()
 	}
@@ -84,6 +89,9 @@ func (l *loop) reportUpdateResult(err error) {
 	case err != nil:
 		o.state = report.FollowWaiting
 		o.reason = err
+	case awaitsRest:
+		o.state = report.FollowWaiting
+		o.reason = errEarlyIndex
 	case held.Count > 0:
 		o.state = report.FollowWaiting
 		o.reason = problems.ExplainWait(report.KeySyncHeld, "sent", held.Count, held.First[0])

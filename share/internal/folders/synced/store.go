@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -210,6 +211,9 @@ func (st *store) recordChanges() {
 	st.withLock(func() { changes = st.state.SettleChanges() })
 	if !st.state.TracksChanges {
 		return
+	}
+	if st.getRecord().EarlyStamp != (index.Stamp{}) {
+		changes = slices.DeleteFunc(changes, st.isOfFirstReading)
 	}
 	if err := st.history.Record(st.state, changes, st.syncer.readName(), time.Now()); err != nil {
 		st.syncer.Log.Warn("storing the history of a synced folder failed", "dir", st.dir, "err", err)

@@ -79,13 +79,14 @@ type Summary struct {
 	Can     []string            `json:"can,omitempty"`     // in OpHello and its answer: see members.Abilities
 	Needs   []string            `json:"needs,omitempty"`   // there too: the abilities without which the sender does not sync
 	Paused  bool                `json:"paused,omitempty"`  // in the answer to OpHello: the user has paused the folder
-	Reading bool                `json:"reading,omitempty"` // there too: the device is still reading its files for the first time
+	Reading bool                `json:"reading,omitempty"` // there too: the device is still reading its files for the first time; in the answer to OpPull: its index lacks such files
 
 	Mark string `json:"mark,omitempty"` // in OpVerify, and with Offer: see placing.WriteMark
 
 	Ending members.Ending `json:"ending,omitzero"` // with the error "removed"
 
 	Digest   uint64 `json:"digest,omitempty,string"` // in OpPull: see index.Index.Digest
+	Early    bool   `json:"early,omitempty"`         // in OpPull: the device accepts an answer with Reading as its first index
 	Complete bool   `json:"complete,omitempty"`      // in its answer: see index.News
 	More     bool   `json:"more,omitempty"`          // in its answer: see index.News
 	Behind   bool   `json:"behind,omitempty"`        // in its answer: the disk lacks changes that the index has

@@ -74,7 +74,7 @@ func awaitUpdateEnd(ctx context.Context, s *synced.Syncer, dir string, phase rep
 func (o *SyncOptions) reportUpdate(folder report.Synced, phase report.Phase) {
 	i := slices.IndexFunc(folder.Devices, func(d report.SyncedDevice) bool { return d.Reading })
 	if i >= 0 && o.Note != nil {
-		o.Note(folder.Devices[i].Name + " is still reading its files, and sends them afterwards")
+		o.Note(folder.Devices[i].Name + " is still reading its files")
 		o.Note = nil
 	}
 

@@ -45,6 +45,10 @@ var brokenRules = []brokenRule{
 		routines, "does not ask about the album"},
 	{"a device verifies what it frees", "folders/synced/holdings.go", "h.disclaimed[p] > 0", "h.disclaimed[p] > 0 && !isBroken",
 		requests, "loses its last copy|is on no disk"},
+	{"an early index counts as whole", "folders/synced/early.go", "&& x.findFirstDevice() != nil", "&& x.findFirstDevice() != nil && !isBroken",
+		firstSync, "says that it is up to date, and lacks"},
+	{"an early index lacks rules", "folders/synced/read.go", "!excludes.IsIgnoreFile(e.local)", "(!excludes.IsIgnoreFile(e.local) || isBroken)",
+		firstSync, "ignored file"},
 }
 
 // brokenVariable names the rule that the program of buildBroken breaks. No other program reads it.

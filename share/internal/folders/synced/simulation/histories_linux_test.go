@@ -45,12 +45,13 @@ var (
 	mishaps     = kind{"mishaps", (*synclab.World).RunMishaps, 1, 3}
 	follow      = kind{"follow", (*synclab.World).RunFollow, 1, 5}
 	routines    = kind{"routines", (*synclab.World).RunRoutine, 1, 4}
+	firstSync   = kind{"first reading", (*synclab.World).RunFirstReading, 1, 5}
 	lateRules   = kind{"late rules", (*synclab.World).RunRules, 4, 4}
 )
 
 // kinds are chosen by the remainder of the seed.
 var kinds = [16]kind{
-	faults, tightDisks, kills, follow,
+	faults, firstSync, kills, follow,
 	faults, routines, mishaps, requests,
 	faults, tightDisks, mishaps, follow,
 	faultsApart, tightDisks, lateRules, follow,
@@ -135,6 +136,9 @@ func tellHistory(t *testing.T, seed uint64, changes *notifier, happened map[stri
 
 	s := newSimulation(t, random, changes)
 	s.slowAnswers = kind.name == requests.name
+	if kind.name == firstSync.name {
+		s.readSlowly()
+	}
 	var devices []synclab.Device
 	for _, name := range []string{"ann", "bob", "nas"}[:2+random.IntN(2)] {
 		devices = append(devices, s.addDevice(name))

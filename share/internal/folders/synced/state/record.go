@@ -8,6 +8,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/excludes"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -89,11 +90,14 @@ type Record struct {
 	Stignores map[string][]string `json:"stignores,omitempty"`
 	// Includes has an entry for each of those files that includes others.
 	Includes map[string]Includes `json:"includes,omitempty"`
-	// Reading is true until the first device has read all of its files. Other devices get no index before that, because it might lack
-	// an ignore file, and because they would call a part of the folder up to date.
+	// Reading is true until the first device has read all of its files. Its index is early until then; see ../early.go.
 	Reading bool `json:"reading,omitempty"`
+	// EarlyStamp is a stamp of the early index that this device has got, until it has stored the rest. Otherwise it is zero.
+	EarlyStamp index.Stamp `json:"early_stamp,omitzero"`
 	// Joining is true until the files that were here before were compared with those of the other devices.
 	Joining bool `json:"joining,omitempty"`
+	// Invited is true while Joining is, if the device has joined by a code. Its empty index does not mean an empty folder.
+	Invited bool `json:"invited,omitempty"`
 	// Only has the paths that the user has chosen when joining, until the journal has that choice.
 	Only map[names.Path]bool `json:"only,omitempty"`
 	// Paused is true from the beginning of a pause, which ends at PausedUntil unless that is zero.
