@@ -25,7 +25,7 @@ func TestFilesArriveWhileTheFirstDeviceStillReads(t *testing.T) {
 	t.Parallel()
 	files := with(filler, tree{"films/long": "begins"})
 	ann, bob := newDevice(t, "ann", files), newDevice(t, "bob", nil)
-	must(t, os.Truncate(ann.path("films/long"), 1<<40))
+	must(t, os.Truncate(ann.path("films/long"), 200<<30))
 
 	bob.joinAtOnce(ann)
 	s := bob.awaitStatus("the small files", func(s share.Synced) bool { return s.Files == 5 })
@@ -36,9 +36,10 @@ func TestFilesArriveWhileTheFirstDeviceStillReads(t *testing.T) {
 		t.Error("a directory has arrived before its first file")
 	}
 
-	ann.stop()
 	bob.stop()
 	bob.start()
+	bob.awaitStatus("ann", func(s share.Synced) bool { return s.Devices[0].Reading })
+	ann.stop()
 	s = bob.awaitStatus("the end of the update", func(s share.Synced) bool { return s.State != share.FollowUpdating })
 	if key, _ := report.KeyOf(s.Err); key != report.KeySyncEarlyIndex {
 		t.Errorf("bob has %+v, want a wait for the rest of the index", s)
