@@ -30,7 +30,9 @@ func (x *exchange) noteAbilities(p peer.ID, hello messages.Summary) error {
 		}
 		d.greeted = true
 		d.paused = hello.Paused
-		d.reading = hello.Reading
+		if hello.Op != messages.OpHello { // only an answer says it
+			d.reading = hello.Reading
+		}
 		if !slices.Equal(d.Can, hello.Can) {
 			d.Can = hello.Can
 			x.saveDevices()
