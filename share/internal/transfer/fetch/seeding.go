@@ -3,6 +3,7 @@ package fetch
 import (
 	"container/list"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -118,14 +119,19 @@ func (s *Seeding) MoveFile(id content.ID, from, dir, name string, rename func() 
 	s.all.mu.Lock()
 	defer s.all.mu.Unlock()
 	close(f.moved)
+	f.endMove(err, dir, name)
+	return err
+}
+
+// endMove is called with the result of the rename. The caller holds Transfers.mu.
+func (f *seededFile) endMove(err error, dir, name string) {
 	f.moved = nil
 	if err == nil && f.place != nil {
 		before := f.countMemory()
 		f.Dir = dir
 		f.Name = name
-		s.all.chargeMemory(f.countMemory() - before)
+		f.seeding.all.chargeMemory(f.countMemory() - before)
 	}
-	return err
 }
 
 // beginMove returns nil if the content is not read from the path from.
@@ -141,6 +147,34 @@ func (s *Seeding) beginMove(id content.ID, from string) *seededFile {
 	}
 	f.moved = make(chan struct{})
 	return f
+}
+
+// MoveSubdir is like MoveFile for a directory that has files with these contents. from is its name in SavedFile.Dir, and to its new path.
+func (s *Seeding) MoveSubdir(ids []content.ID, from, to string, rename func() error) error {
+	if s == nil {
+		return rename()
+	}
+	moved := make(chan struct{})
+	defer close(moved)
+
+	var moving []*seededFile
+	s.all.mu.Lock()
+	for _, id := range ids {
+		if f := s.findSaved(id); f != nil && f.moved == nil && path.Dir(f.Name) == from {
+			f.moved = moved
+			moving = append(moving, f)
+		}
+	}
+	s.all.mu.Unlock()
+
+	err := rename()
+
+	s.all.mu.Lock()
+	defer s.all.mu.Unlock()
+	for _, f := range moving {
+		f.endMove(err, to, path.Base(f.Name))
+	}
+	return err
 }
 
 // MoveDir calls rename, which moves the directory of all files to the path to. No file is open meanwhile, because Windows
