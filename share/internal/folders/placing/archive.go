@@ -85,7 +85,7 @@ func MayBePrivate(at string) bool {
 }
 
 // IsStaged reports whether a path is that of a download which is not at its place yet.
-func IsStaged(at string) bool { return path.Dir(at) == stagingPath }
+func IsStaged(at string) bool { return strings.HasPrefix(at, stagingPath+"/") }
 
 // walkOld visits the files in a directory of disk.OldDir that can be read.
 func walkOld(root *os.Root, dir string, visit func(oldVersion)) {

@@ -3,10 +3,11 @@
 // edited stays where it is.
 //
 // It does not decide which files are wanted, and keeps no records of them: packages follow and synced do. Begin with Batch
-// in this file. move.go places one file and sets the old one aside, download.go gets new ones, and reuse.go renames those that
-// are here already. archive.go finds old versions by their content. They go if a file has too many (thin.go), after some time
-// (old.go), or when the disk is nearly full (room.go), but only if judge.go agrees. life.go measures how long each one was
-// current, and doubt.go and departures.go find those that must stay for ever, because their successors may be damaged.
+// in this file. move.go places one file and sets the old one aside, download.go gets new ones, newdir.go builds whole directories of
+// them, and reuse.go renames those that are here already. archive.go finds old versions by their content. They go if a file has too
+// many (thin.go), after some time (old.go), or when the disk is nearly full (room.go), but only if judge.go agrees. life.go measures
+// how long each one was current, and doubt.go and departures.go find those that must stay for ever, because their successors may be
+// damaged.
 //
 // Both packages also take these rules from here: which rights a copy loses (rights.go), whether a file is damaged (reading.go), and
 // for which files a deletion waits (successor.go).
@@ -73,8 +74,9 @@ type Target struct {
 	Witness  Witness       // see doubt.go
 	Chosen   bool          // the user has asked for this very version
 
-	replaces bool // there is a file at its path
-	foreign  bool // see Batch.Foreign
+	replaces bool      // there is a file at its path
+	foreign  bool      // see Batch.Foreign
+	dir      *builtDir // where it is staged; nil: in the staging directory itself
 }
 
 // Source is a file that must be moved away, because it is replaced or no longer wanted.

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -19,6 +20,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/saving"
+	"github.com/p2pshare/p2pshare/share/internal/store/symlinks"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -35,15 +37,14 @@ func (b *Batch) DownloadMissing(ctx context.Context, tree *saving.Tree) error {
 	if len(b.Targets) == 0 {
 		return nil
 	}
+	b.PlanDirs(b.Targets, b.chooseModeIfNew)
 	dir, err := b.OpenStaging(b.Targets)
 	if err != nil {
 		return err
 	}
 	err = Stage(ctx, dir, tree, b.Targets, func(files []Staged) error {
-		for _, f := range files {
-			if err := b.CollectProblem(f.Target.Local, b.PlaceStaged(ctx, f, f.Target)); err != nil {
-				return err
-			}
+		if err := b.placeFiles(ctx, b.placeWholeDirs(files)); err != nil {
+			return err
 		}
 		return b.Flush(ctx)
 	})
@@ -52,6 +53,29 @@ func (b *Batch) DownloadMissing(ctx context.Context, tree *saving.Tree) error {
 		return err // the next update resumes the missing files
 	}
 	return b.CleanStaging(b.Later)
+}
+
+// placeFiles moves files to their targets one by one.
+func (b *Batch) placeFiles(ctx context.Context, files []Staged) error {
+	links := symlinks.Finder{Root: b.Root}
+	for _, f := range files {
+		err := checkNoLink(&links, path.Dir(f.Target.Local))
+		if err == nil {
+			err = b.PlaceStaged(ctx, f, f.Target)
+		}
+		if err := b.CollectProblem(f.Target.Local, err); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkNoLink returns an error if dir is a link, or is below one. The user may have made it during the download.
+func checkNoLink(links *symlinks.Finder, dir string) error {
+	if link := links.FindInPath(dir); link != "" {
+		return saving.LinkInTheWay(link)
+	}
+	return nil
 }
 
 // OpenStaging returns the directory for Stage, and prepares these targets for it. They must not change while Stage runs. The caller
@@ -97,20 +121,27 @@ func (b *Batch) CleanStaging(keep []*Target) error {
 		disk.RemoveDir(b.Root, disk.OldDir) // ignore the error: the directory must stay if it has old versions
 		return err
 	}
-	outdated := map[string]string{} // by stagedName
+	outdated := map[string]string{} // by stagedName or nameBuiltDir
 	for _, name := range disk.NamesIn(b.Root, stagingPath) {
 		if staged := strings.TrimSuffix(strings.TrimPrefix(name, disk.PartialPrefix), disk.PartialSuffix); len(staged) == 2*stagedNameBytes {
 			outdated[staged] = name
 		}
 	}
+	lastDir := "."
 	for _, t := range keep {
 		if len(outdated) == 0 {
 			return nil
 		}
-		delete(outdated, stagedName(t))
+		if t.dir == nil {
+			delete(outdated, stagedName(t))
+		}
+		if dir := path.Dir(t.Local); dir != lastDir && !t.IsLarge() {
+			delete(outdated, nameBuiltDir(dir))
+			lastDir = dir
+		}
 	}
 	for _, name := range outdated {
-		disk.Remove(b.Root, path.Join(stagingPath, name)) // ignore the error: the next update tries again
+		disk.RemoveAll(b.Root, path.Join(stagingPath, name)) // ignore the error: the next update tries again
 	}
 	return nil
 }
@@ -146,13 +177,20 @@ func (b *Batch) MoveComplete(from, to *Target) error {
 
 const stagedNameBytes = 16
 
-// stagedName returns the name of a target in the staging directory. For a large file it depends only on the path, so that the
+// stagedName returns the path of a target in the staging directory. For a large file it depends only on the path, so that the
 // download of the next version finds what has arrived of this one.
 func stagedName(t *Target) string {
+	if t.dir != nil {
+		return t.dir.name + "/" + path.Base(t.Local)
+	}
 	key := []byte(t.Local)
 	if !t.IsLarge() {
 		key = append(key, t.Entry.ID[:]...)
 	}
+	return hashName(key)
+}
+
+func hashName(key []byte) string {
 	sum := sha256.Sum256(key)
 	return hex.EncodeToString(sum[:stagedNameBytes])
 }
@@ -162,7 +200,7 @@ func (t *Target) IsLarge() bool { return t.Entry.Size > content.GroupSize }
 
 // Complete files are handed over when their number is GroupMax or their total size is handOverBytes, and at least every
 // handOverEvery. Each group makes the caller wait for the disk several times. Towards the end the groups shrink to groupMin, because
-// nothing is downloaded while the last one is placed.
+// nothing is downloaded while the last one is placed. The files of a built directory wait up to twice as long for each other.
 const (
 	GroupMax      = 4 * catalog.BatchMax
 	groupMin      = catalog.BatchMax
@@ -188,16 +226,16 @@ func Stage(ctx context.Context, dir *os.Root, tree *saving.Tree, targets []*Targ
 		for failure == nil {
 			select {
 			case <-time.After(handOverEvery):
-				failure = s.handOverWhole()
+				failure = s.handOverWith(s.waiting.releaseOverdue)
 			case <-filling.Done():
 				return
 			}
 		}
 	})
-	err = tree.FillStore(filling, s, dir, synced, len(disk.NamesIn(dir, ".")) == 0)
+	err = tree.FillStore(filling, s, dir, synced, !s.hasLeftovers())
 	stop()
 	timer.Wait()
-	return errors.Join(cmp.Or(failure, err), s.handOverWhole())
+	return errors.Join(cmp.Or(failure, err), s.handOverWith(s.waiting.releaseAll))
 }
 
 // staging is the saving.Store of a download.
@@ -212,15 +250,29 @@ type staging struct {
 	targets map[string]*Target    // the same, by their names in the staging directory
 	twins   map[*Target][]*Target // the other targets with the same content
 
-	mu    sync.Mutex
-	whole []Staged // guarded by mu: complete files that have not been handed over
-	bytes int64    // guarded by mu: their total size
-	left  int      // guarded by mu: number of targets that are not complete
+	handing sync.Mutex // held while a group is handed over; the download continues until the next one is full
+
+	mu      sync.Mutex
+	waiting waitingFiles // guarded by mu
+	whole   []Staged     // guarded by mu: the other complete files that have not been handed over
+	bytes   int64        // guarded by mu: their total size
+	left    int          // guarded by mu: number of targets that are not complete
 }
 
 func newStaging(ctx context.Context, root *os.Root, synced *disk.TreeSync, targets []*Target, handOver func([]Staged) error) *staging {
-	s := &staging{ctx: ctx, root: root, synced: synced, handOver: handOver, left: len(targets), targets: map[string]*Target{}, twins: map[*Target][]*Target{}}
-	firsts := map[content.ID]*Target{}
+	s := &staging{
+		ctx:      ctx,
+		root:     root,
+		synced:   synced,
+		handOver: handOver,
+		targets:  make(map[string]*Target, len(targets)),
+		twins:    map[*Target][]*Target{},
+		waiting:  newWaitingFiles(),
+		left:     len(targets),
+	}
+	targets = sortByDirs(targets)
+
+	firsts := make(map[content.ID]*Target, len(targets))
 	for _, t := range targets {
 		if firsts[t.Entry.ID] == nil || t.replaces { // the file that it replaces may have most of the data
 			firsts[t.Entry.ID] = t
@@ -237,9 +289,49 @@ func newStaging(ctx context.Context, root *os.Root, synced *disk.TreeSync, targe
 	return s
 }
 
+// sortByDirs returns the targets in an order in which each built directory is complete early, and before those in it.
+func sortByDirs(targets []*Target) []*Target {
+	if !slices.ContainsFunc(targets, func(t *Target) bool { return t.dir != nil }) {
+		return targets
+	}
+	byDir := map[string][]*Target{}
+	for _, t := range targets {
+		dir := path.Dir(t.Local)
+		byDir[dir] = append(byDir[dir], t)
+	}
+
+	sorted := make([]*Target, 0, len(targets))
+	for _, dir := range slices.Sorted(maps.Keys(byDir)) {
+		sorted = append(sorted, byDir[dir]...)
+	}
+	return sorted
+}
+
+// hasLeftovers reports whether an earlier download may have completed one of the wanted files.
+func (s *staging) hasLeftovers() bool {
+	staged := disk.NamesIn(s.root, ".")
+	for name := range s.targets {
+		top, _, _ := strings.Cut(name, "/")
+		if _, found := slices.BinarySearch(staged, top); found {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *staging) createDirOf(t *Target) error {
+	if t.dir == nil {
+		return nil
+	}
+	return t.dir.create(s.root)
+}
+
 // Wanted implements saving.Store.
 func (s *staging) Wanted(fn func(e names.Entry, local string) error) error {
 	for _, t := range s.wanted {
+		if err := s.createDirOf(t); err != nil {
+			return err
+		}
 		if err := fn(t.Entry, stagedName(t)); err != nil {
 			return err
 		}
@@ -257,6 +349,10 @@ func (s *staging) AttrsOf(name string) disk.Attrs {
 // Saved implements saving.Store.
 func (s *staging) Saved(name string, f catalog.HashedFile) error {
 	t := s.targets[name]
+	s.mu.Lock()
+	s.waiting.noteDownload(t)
+	s.mu.Unlock()
+
 	for _, twin := range s.twins[t] { // first, because the original may be gone once it is handed over
 		if err := s.stageCopy(name, twin); err != nil {
 			return err
@@ -278,6 +374,9 @@ func (s *staging) stageCopy(from string, to *Target) error {
 		return err
 	}
 	defer original.Close()
+	if err := s.createDirOf(to); err != nil {
+		return err
+	}
 	name := stagedName(to)
 	disk.Remove(s.root, name) // left by an earlier update
 	f, err := s.root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, to.Attrs.FileMode(to.Entry.Executable))
@@ -303,29 +402,71 @@ func (s *staging) stageCopy(from string, to *Target) error {
 
 func (s *staging) addWhole(f Staged) error {
 	s.mu.Lock()
-	s.whole = append(s.whole, f)
-	s.bytes += f.Target.Entry.Size
 	s.left--
-	full := len(s.whole) >= min(GroupMax, max(s.left, groupMin)) || s.bytes >= handOverBytes
+	s.addToGroup(s.waiting.add(f))
+	full := s.isGroupFull()
 	s.mu.Unlock()
 	if !full {
 		return nil
 	}
-	return s.handOverWhole()
+	return s.handOverIf(s.isGroupFull) // another call may have taken the group meanwhile
 }
 
-func (s *staging) handOverWhole() error {
+// The caller holds mu.
+func (s *staging) addToGroup(files []Staged) {
+	s.whole = append(s.whole, files...)
+	for _, f := range files {
+		s.bytes += f.Target.Entry.Size
+	}
+}
+
+// The caller holds mu.
+func (s *staging) isGroupFull() bool {
+	return len(s.whole) >= min(GroupMax, max(s.left, groupMin)) || s.bytes >= handOverBytes
+}
+
+// handOverWith hands over the group, together with the files that release takes from s.waiting.
+func (s *staging) handOverWith(release func() []Staged) error {
+	return s.handOverIf(func() bool {
+		s.addToGroup(release())
+		return true
+	})
+}
+
+// handOverIf hands over the group if isDue, which is called with mu, returns true.
+func (s *staging) handOverIf(isDue func() bool) error {
+	s.handing.Lock()
+	defer s.handing.Unlock()
+
+	var group []Staged
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	whole := s.whole
-	s.whole = nil
-	s.bytes = 0
-	if len(whole) == 0 {
+	if isDue() {
+		group = s.whole
+		s.whole = nil
+		s.bytes = 0
+	}
+	s.mu.Unlock()
+	if len(group) == 0 {
 		return nil
 	}
-	if err := disk.Change(disk.StepWrite, s.root.Name(), ".", s.synced.Sync); err != nil {
+
+	if err := disk.Change(disk.StepWrite, s.root.Name(), ".", func() error { return s.syncGroup(group) }); err != nil {
 		return err
 	}
-	slices.SortFunc(whole, func(a, b Staged) int { return cmp.Compare(a.Target.Local, b.Target.Local) })
-	return s.handOver(whole)
+	slices.SortFunc(group, func(a, b Staged) int { return cmp.Compare(a.Target.Local, b.Target.Local) })
+	return s.handOver(group)
+}
+
+// syncGroup waits until the files and their names are on the disk.
+func (s *staging) syncGroup(group []Staged) error {
+	synced := map[*builtDir]bool{}
+	for _, f := range group {
+		if dir := f.Target.dir; dir != nil && !synced[dir] && s.synced.NeedsEachFile() {
+			synced[dir] = true
+			if err := disk.SyncRoot(s.root, dir.name); err != nil {
+				return err
+			}
+		}
+	}
+	return s.synced.Sync()
 }

@@ -57,7 +57,7 @@ func TestGroupsShrinkTowardsTheEnd(t *testing.T) {
 	for _, target := range targets {
 		must(t, s.addWhole(Staged{Target: target}))
 	}
-	must(t, s.handOverWhole())
+	must(t, s.handOverWith(s.waiting.releaseAll))
 	if want := []int{4000, 3000, 1500, 1000, 500}; !slices.Equal(sizes, want) {
 		t.Errorf("the groups have %v files, want %v", sizes, want)
 	}

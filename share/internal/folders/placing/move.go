@@ -1,7 +1,6 @@
 package placing
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -319,7 +318,7 @@ func (b *Batch) MakeDir(dir string) error {
 		return err
 	}
 	b.changed[path.Dir(dir)] = true
-	if err := disk.Mkdir(b.Root, dir, cmp.Or(b.ModeOfDir(dir), disk.UsualDirMode)); !errors.Is(err, fs.ErrExist) {
+	if err := disk.Mkdir(b.Root, dir, b.chooseDirMode(dir)); !errors.Is(err, fs.ErrExist) {
 		return disk.NoSpace(err)
 	}
 	return nil
