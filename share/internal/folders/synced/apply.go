@@ -45,7 +45,8 @@ type updater struct {
 
 	downloads        *jobList
 	backlog          backlog
-	missing          int64 // number of changes that are not on the disk
+	deferred         map[names.Path]bool // the new directories that the last update has not created; see newdirs.go
+	missing          int64               // number of changes that are not on the disk
 	unapplied        *report.Problems
 	successorless    []string   // see update.succeeded
 	firstUnavailable names.Path // of the files that no device can send now; empty: there is none
@@ -70,11 +71,12 @@ type update struct {
 	stranded      map[content.ID]names.Path // a device that lacks these contents has put them at paths that are excluded here
 	succeeded     []string                  // local paths of the deleted files that wait for their successors
 
-	shared  []catalog.HashedFile // saved files that are not in the catalog yet
-	dropped map[string]bool      // absolute paths of the files that were moved away
-	done    int64                // number of changes that were made
-	fetches bool                 // the files are downloaded, and not renamed
-	again   bool                 // an ignore file has changed, so that other files may be wanted now
+	shared     []catalog.HashedFile // saved files that are not in the catalog yet
+	dropped    map[string]bool      // absolute paths of the files that were moved away
+	done       int64                // number of changes that were made
+	fetches    bool                 // the files are downloaded, and not renamed
+	defersDirs bool                 // see deferDir
+	again      bool                 // an ignore file has changed, so that other files may be wanted now
 
 	arrivals losses.Arrivals // of the files that the update removes
 }
@@ -98,6 +100,7 @@ func (up *updater) applyIndex(ctx context.Context, root *os.Root) error {
 		clear(d.problems)
 	}
 	u.restoredFiles = u.findRestoredFiles()
+	up.deferred = map[names.Path]bool{}
 	gone, wanted := u.findDifferences()
 	u.cancelOutdated(wanted)
 	var err error
@@ -217,6 +220,9 @@ func (u *update) saveAndRemoveEntries(ctx context.Context, gone, wanted []names.
 	if err := u.startDownloads(ctx, postponed); err != nil {
 		return err
 	}
+	if err := u.createUnbuiltDirs(ctx, postponed); err != nil {
+		return err
+	}
 	if len(last) == 0 {
 		return nil
 	}
@@ -226,6 +232,7 @@ func (u *update) saveAndRemoveEntries(ctx context.Context, gone, wanted []names.
 // saveLocalEntries creates directories, changes modes and renames files. It leaves the files that need a download in u.Targets.
 func (u *update) saveLocalEntries(ctx context.Context, wanted []names.Path) error {
 	u.collectTakenNames(wanted)
+	u.defersDirs = true
 	for _, p := range wanted {
 		local := u.state.FindLocalPath(p)
 		if p == state.FolderEntry {
@@ -236,7 +243,7 @@ func (u *update) saveLocalEntries(ctx context.Context, wanted []names.Path) erro
 		}
 	}
 	slices.SortStableFunc(u.Targets, func(a, b *placing.Target) int { return cmp.Compare(a.Entry.Size, b.Entry.Size) })
-	for _, step := range []func(context.Context) error{u.fsyncAndSaveState, u.MoveLocal, u.restoreOldVersions, u.fsyncAndSaveState} {
+	for _, step := range []func(context.Context) error{u.createDirsForRenames, u.fsyncAndSaveState, u.MoveLocal, u.restoreOldVersions, u.fsyncAndSaveState} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -347,10 +354,18 @@ func (u *update) applyOrQueueEntry(ctx context.Context, p names.Path) error {
 	v := u.state.Get(p)
 	local := u.state.FindLocalPath(p)
 	was := u.state.Here.Get(p)
+	if was != (state.LocalFile{}) && u.deferred[index.Parent(p)] { // a record needs one of its directory
+		if err := u.createDeferredDir(ctx, index.Parent(p)); err != nil || !u.isDirIntact(index.Parent(p)) {
+			return cmp.Or(err, errLater)
+		}
+	}
 	switch {
 	case v.ID == was.ID:
 		return u.changeAttrs(p, local)
 	case v.ID == index.Dir && was.ID.IsZero():
+		if u.deferDir(p, local) {
+			return nil
+		}
 		return u.createDir(ctx, p, local, v)
 	}
 	t, err := u.prepareTarget(ctx, p, local)
@@ -392,8 +407,7 @@ func (u *update) newTarget(p names.Path, local string, v index.Version, here con
 }
 
 func (u *update) createDir(ctx context.Context, p names.Path, local string, v index.Version) error {
-	name := u.state.Here.Get(p).Name
-	if name != "" { // see reserveName
+	if u.state.Here.Get(p).Name != "" { // see reserveName
 		if err := u.fsyncAndSaveState(ctx); err != nil {
 			return err
 		}
@@ -406,10 +420,15 @@ func (u *update) createDir(ctx context.Context, p names.Path, local string, v in
 	if err != nil {
 		return err
 	}
-	u.store.setLocalFile(p, state.WithModes(state.LocalFile{ID: index.Dir, Identity: u.identifyDir(local, info), Name: name}, v, info.Mode()))
+	u.recordDir(p, local, v, info)
+	return nil
+}
+
+func (u *update) recordDir(p names.Path, local string, v index.Version, info fs.FileInfo) {
+	now := state.LocalFile{ID: index.Dir, Identity: u.identifyDir(local, info), Name: u.state.Here.Get(p).Name}
+	u.store.setLocalFile(p, state.WithModes(now, v, info.Mode()))
 	delete(u.usable, p)
 	u.countDone(local)
-	return nil
 }
 
 func (u *update) countDone(local string) {

@@ -35,6 +35,7 @@
 //	doubts.go, backup.go     which changes are doubtful, and the user's answers; restored backups
 //	unasked.go               names a loss of most files that has needed no question
 //	jobs.go, progress.go     the running downloads
+//	newdirs.go               lets a new directory arrive with all of its files
 //	backlog.go               limits the time and memory that a large number of missing files takes
 //	modes.go, times.go       permissions and times, in both directions
 //	rename.go, carry.go      renames directories as a whole, also with the entries that are not on this disk

@@ -64,14 +64,16 @@ func (u *update) startDownloads(ctx context.Context, postponed []names.Path) err
 		if earlier := d.begun[t.Entry.ID]; earlier != nil && d.resumes[p] != t.Entry.ID {
 			u.MoveStaged(earlier, t)
 		}
+		if d.failed[p] != t.Entry.ID && (len(online) > 0 || u.isOnThisMachine(t)) {
+			return false
+		}
 		if problem, has := d.problems[names.Escape(t.Local)]; has && d.failed[p] == t.Entry.ID {
 			u.Problems.Add(problem)
-			return true
+		} else {
+			u.unavailable[p] = true
 		}
-		u.unavailable[p] = d.failed[p] == t.Entry.ID || (len(online) == 0 && !u.isOnThisMachine(t))
-		return u.unavailable[p]
+		return true
 	})
-	maps.DeleteFunc(u.unavailable, func(_ names.Path, is bool) bool { return !is })
 	u.dropTooLarge()
 	// New changes get other jobs than earlier ones: they must not wait for those, nor interrupt them again and again. Nor must
 	// an edit wait for the many new files that have come with it.
@@ -169,6 +171,7 @@ func (u *update) startJob(ctx context.Context, targets []*placing.Target) error 
 	if err != nil {
 		return err
 	}
+	u.planDirs(j, targets)
 	size := int64(0)
 	for _, t := range targets {
 		d.byPath[u.paths[t]] = claim{job: j, target: t}
@@ -303,7 +306,6 @@ func (u *update) placeStaged(ctx context.Context, r jobResult) (err error) {
 	}()
 	u.fetches = true
 	var wanted []placing.Staged
-	var intents []state.Intent
 	for _, file := range r.staged {
 		p := r.job.paths[file.Target]
 		if !u.stillNeeds(p, file.Target.Entry.ID) {
@@ -311,14 +313,33 @@ func (u *update) placeStaged(ctx context.Context, r jobResult) (err error) {
 		}
 		if !excludes.IsIgnoreFile(p) || !u.keepRulesIfRewritten(p, file.Path()) {
 			wanted = append(wanted, file)
-			intents = append(intents, state.Intent{Path: p, From: file.Path()})
 		}
+	}
+
+	rest, err := u.placeWholeDirs(ctx, r.job, wanted)
+	if err != nil {
+		return err
+	}
+	return u.placeFiles(ctx, r.job, rest)
+}
+
+// placeFiles moves files to their places one by one.
+func (u *update) placeFiles(ctx context.Context, j *job, files []placing.Staged) error {
+	var intents []state.Intent
+	for _, file := range files {
+		p := j.paths[file.Target]
+		if err := u.createDeferredDir(ctx, index.Parent(p)); err != nil {
+			return err
+		}
+		intents = append(intents, state.Intent{Path: p, From: file.Path()})
 	}
 	if err := u.intend(ctx, intents); err != nil {
 		return err
 	}
-	for _, file := range wanted {
-		p := r.job.paths[file.Target]
+
+	d := u.downloads
+	for _, file := range files {
+		p := j.paths[file.Target]
 		id := file.Target.Entry.ID
 		local := u.state.FindLocalPath(p)
 		t, err := u.prepareTarget(ctx, p, local)

@@ -360,6 +360,14 @@ func (lg *lossGuard) noteDownloaded(p names.Path) {
 	lg.taken = false
 }
 
+// noteBuilt follows noteDownloaded for files that were placed with their directories. Such files keep the ctimes of their download, of
+// which this is the earliest.
+func (lg *lossGuard) noteBuilt(ctime int64) {
+	if ctime > 0 && ctime < lg.store.getRecord().AddedSince {
+		lg.store.saveAddedSince(ctime)
+	}
+}
+
 func (lg *lossGuard) noteDownloadedBeforeCrash(p names.Path) {
 	if lg.added == nil {
 		lg.added = map[names.Path]bool{}

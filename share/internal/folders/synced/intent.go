@@ -54,6 +54,8 @@ func (up *updater) completeIntents(ctx context.Context, root *os.Root) error {
 		case up.guard.restored || up.store.getRecord().Joining: // the files of a copy may be from another moment than its journal
 		case intent.Dir != "":
 			u.completeRename(move{intent.Dir, intent.Path})
+		case len(intent.Files) > 0:
+			u.completeDirPlacing(intent)
 		default:
 			u.completePlacing(ctx, intent.Path, intent.From)
 		}
@@ -88,7 +90,14 @@ func (u *update) completePlacing(ctx context.Context, p names.Path, from string)
 	if !u.WasPlaced(ctx, placing.Move{From: from, To: &placing.Target{Local: local, Entry: names.Entry{ID: v.ID, Size: v.Size}}}) {
 		return
 	}
-	now := state.WithModes(state.LocalFile{ID: v.ID, Name: was.Name, Own: placing.IsOwn(from)}, v, v.Mode)
+	u.recordFileAfterCrash(p, placing.IsOwn(from))
+}
+
+// recordFileAfterCrash records that the version of the index was placed at p. The next scan reads the file.
+func (u *update) recordFileAfterCrash(p names.Path, own bool) {
+	v := u.state.Get(p)
+	was := u.state.Here.Get(p)
+	now := state.WithModes(state.LocalFile{ID: v.ID, Name: was.Name, Own: own}, v, v.Mode)
 	now.Identity = disk.Identity{Size: v.Size, Mtime: v.Time, Ctime: disk.CtimeUnknown}
 	now.DiskMode = 0 // the umask may have limited it
 	now.Arrived = u.findArrival(p, now.ID)

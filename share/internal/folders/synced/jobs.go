@@ -3,6 +3,7 @@ package synced
 import (
 	"context"
 	"errors"
+	"maps"
 	"sync"
 	"time"
 
@@ -24,10 +25,11 @@ type jobKind struct {
 
 // jobList has the jobs of a folder. It belongs to its loop.
 type jobList struct {
-	jobs    map[*job]bool
-	byPath  map[names.Path]claim
-	results map[bool]chan jobResult // by jobKind.many; capacity 1, so that jobs wait for a busy loop
-	running sync.WaitGroup
+	jobs     map[*job]bool
+	byPath   map[names.Path]claim
+	builders map[string]*job         // by the local paths of the directories that they build
+	results  map[bool]chan jobResult // by jobKind.many; capacity 1, so that jobs wait for a busy loop
+	running  sync.WaitGroup
 
 	resumes  map[names.Path]content.ID      // the files that had to wait, or whose job was cancelled because of another file
 	begun    map[content.ID]*placing.Target // the large files of cancelled jobs; they may be wanted at other paths now
@@ -64,7 +66,7 @@ type jobResult struct {
 
 // newJobList returns an empty jobList.
 func newJobList() *jobList {
-	return &jobList{jobs: map[*job]bool{}, byPath: map[names.Path]claim{},
+	return &jobList{jobs: map[*job]bool{}, byPath: map[names.Path]claim{}, builders: map[string]*job{},
 		results: map[bool]chan jobResult{false: make(chan jobResult, 1), true: make(chan jobResult, 1)},
 		resumes: map[names.Path]content.ID{}, begun: map[content.ID]*placing.Target{},
 		failed: map[names.Path]content.ID{}, problems: map[string]report.Problem{}}
@@ -111,6 +113,7 @@ func (l *jobList) stop() {
 	}
 	l.running.Wait()
 	clear(l.byPath)
+	clear(l.builders)
 }
 
 // scheduleRetry sets retryAt after a failure.
@@ -127,6 +130,7 @@ func (l *jobList) noteEnd(r jobResult, wanted *index.Index) {
 	j.cancel()
 	j.seeding.End()
 	delete(l.jobs, j)
+	maps.DeleteFunc(l.builders, func(_ string, builder *job) bool { return builder == j })
 	err := disk.NoSpace(r.err)
 	if errors.Is(err, report.ErrNoSpace) {
 		err = problems.ErrTooLarge

@@ -19,6 +19,9 @@ type schedule struct {
 	wholeScans  []time.Duration // the same for the last whole ones
 	polledEvery time.Duration   // 0: the system reports changes
 
+	quietScanAt  time.Time // scanAt, if nothing but the time asks for that scan
+	quietScanMax time.Time // the latest time for it
+
 	holdsBack   bool      // some entries can't be read
 	rereadAt    time.Time // when they are tried again
 	rereadPause time.Duration
@@ -112,6 +115,8 @@ func (sc *schedule) planWholeScan(now time.Time, whole, reported bool) {
 		sc.polledEvery = 0
 		if whole {
 			sc.scanAt = now.Add(max(every, chooseQuietScanPause(slices.Min(sc.wholeScans))))
+			sc.quietScanAt = sc.scanAt
+			sc.quietScanMax = now.Add(max(every, watch.Interval))
 		}
 		return
 	}
@@ -119,6 +124,19 @@ func (sc *schedule) planWholeScan(now time.Time, whole, reported bool) {
 	if whole || sc.scanAt.Sub(now) > every {
 		sc.scanAt = now.Add(every)
 	}
+}
+
+// walkPerFile is about the shortest time that a scan takes for a file.
+const walkPerFile = 2 * time.Microsecond
+
+// noteNewFiles extends the pause before the next quiet scan, because these files make it longer than the last one.
+func (sc *schedule) noteNewFiles(count int) {
+	if sc.quietScanAt.IsZero() || !sc.scanAt.Equal(sc.quietScanAt) {
+		return
+	}
+	more := time.Duration(count) * walkPerFile * quietScanFactor
+	sc.scanAt = sc.scanAt.Add(min(more, sc.quietScanMax.Sub(sc.scanAt)))
+	sc.quietScanAt = sc.scanAt
 }
 
 // awaitRules repeats the scan soon, because a file with rules is being saved.

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/messages"
@@ -14,9 +15,25 @@ type Intent struct {
 	Path names.Path `json:"path"`           // gets the version that the index has for it
 	From string     `json:"from,omitempty"` // local path of the file in disk.OldDir that moves there
 	Dir  names.Path `json:"dir,omitempty"`  // instead of From: the directory that is renamed
+	// Files is set if From is a directory. It has the names of some of the files that move with it.
+	Files []string `json:"files,omitempty"`
+}
+
+// filesPerIntent lets an intent fit into a line.
+const filesPerIntent = 32
+
+// NewDirIntents returns the intents for a directory in disk.OldDir that moves to p with these files.
+func NewDirIntents(p names.Path, from string, files []string) (intents []Intent) {
+	for some := range slices.Chunk(files, filesPerIntent) {
+		intents = append(intents, Intent{Path: p, From: from, Files: some})
+	}
+	return intents
 }
 
 func (i Intent) isInvalid() bool {
+	if slices.ContainsFunc(i.Files, func(name string) bool { return strings.Contains(name, "/") }) {
+		return true
+	}
 	return !messages.IsValidPath(i.Path) || (!messages.IsValidPath(i.Dir) && (i.Dir != "" || !strings.HasPrefix(i.From, disk.OldDir+"/")))
 }
 
@@ -52,6 +69,9 @@ func (s *Folder) splitIntents(yield func([]Intent) bool) {
 	size := 0
 	for i, intent := range s.intents {
 		more := len(intent.Path) + len(intent.From) + len(intent.Dir) + fieldBytes
+		for _, name := range intent.Files {
+			more += len(name) + 1
+		}
 		if size+more > bytesMax && i > start {
 			if !yield(s.intents[start:i]) {
 				return
