@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
 // Device is a daemon with its disks. At first it is off, and has no folder. Only Send may be called by several goroutines.
@@ -50,6 +51,8 @@ type Device interface {
 type Simulated interface {
 	Device
 
+	// HaltAtFirst is like HaltAtStep, for the first step that isChosen accepts. No disk changes during a call of isChosen.
+	HaltAtFirst(within time.Duration, isChosen func(next disk.Step) bool) (resume func())
 	// SetApart cuts or repairs the line to another device.
 	SetApart(other Device, apart bool)
 	// SetRoomOfOnlyDisk is like SetRoom for a device whose folder and data directory share a disk.

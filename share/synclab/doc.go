@@ -11,6 +11,7 @@
 //	requests*_linux.go               RunRequests and its checks
 //	tight_linux.go, kill_linux.go    RunTightDisks; RunKillInUpdate
 //	undo_linux.go                    the undos of RunTightDisks
+//	newdirs_linux.go                 RunNewDirs and its checks
 //	mishaps_linux.go                 RunMishaps
 //	rules_linux.go                   RunRules and its checks
 //	follow*_linux.go                 RunFollow and its checks

@@ -47,15 +47,20 @@ type routineWorld struct {
 func (w *routineWorld) connect() {
 	w.makeDir(w.source, ".", 0o755)
 	w.source.write("readme", "a program works here")
+	w.connectEitherWay(w.source)
+}
+
+// connectEitherWay lets all machines sync the folder of the first one, or follow it.
+func (w *World) connectEitherWay(source *machine) {
 	w.follows = w.IntN(2) == 0
 	if !w.follows {
 		w.joinAll()
 		return
 	}
 	w.startAll()
-	w.source.simulated().Publish()
-	for _, m := range w.listOthers(w.source) {
-		m.simulated().Follow(w.source.Device)
+	source.simulated().Publish()
+	for _, m := range w.listOthers(source) {
+		m.simulated().Follow(source.Device)
 	}
 }
 

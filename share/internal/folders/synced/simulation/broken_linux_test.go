@@ -49,6 +49,10 @@ var brokenRules = []brokenRule{
 		firstSync, "says that it is up to date, and lacks"},
 	{"an early index lacks rules", "folders/synced/read.go", "!excludes.IsIgnoreFile(e.local)", "(!excludes.IsIgnoreFile(e.local) || isBroken)",
 		firstSync, "ignored file"},
+	{"a crash forgets a renamed directory", "folders/synced/newdirs.go", "if !u.WasDirPlaced(intent.From) ||", "if isBroken || !u.WasDirPlaced(intent.From) ||",
+		newDirs, "not as people have left them"},
+	{"each intended directory counts as renamed", "folders/placing/newdir.go", "return path.Dir(from) == stagingPath &&", "return isBroken || path.Dir(from) == stagingPath &&",
+		newDirs, "lacks text|loses its last copy"},
 }
 
 // brokenVariable names the rule that the program of buildBroken breaks. No other program reads it.

@@ -42,7 +42,7 @@ type simulation struct {
 // trap halts a device before one of its next steps.
 type trap struct {
 	device            *device
-	steps             int
+	isChosen          func(disk.Step) bool // nil after it has returned true
 	reached, released chan struct{}
 	cancelled         chan struct{}
 }
@@ -92,7 +92,7 @@ func (s *simulation) Pass(step disk.Step, take func() error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.trap != nil && s.trap.device == d {
-		s.trap.countStep()
+		s.trap.haltIfChosen(step)
 	}
 	if d.killed.Load() {
 		return errKilled
@@ -111,11 +111,11 @@ func (s *simulation) Pass(step disk.Step, take func() error) error {
 	return err
 }
 
-func (t *trap) countStep() {
-	t.steps--
-	if t.steps != 0 {
+func (t *trap) haltIfChosen(step disk.Step) {
+	if t.isChosen == nil || !t.isChosen(step) {
 		return
 	}
+	t.isChosen = nil
 	select {
 	case t.reached <- struct{}{}:
 		<-t.released
@@ -138,7 +138,18 @@ func (d *device) Halt() (resume func()) {
 }
 
 func (d *device) HaltAtStep(n int, within time.Duration, done <-chan struct{}) (resume func()) {
-	t := &trap{d, n, make(chan struct{}), make(chan struct{}), make(chan struct{})}
+	return d.setTrap(within, done, func(disk.Step) bool {
+		n--
+		return n == 0
+	})
+}
+
+func (d *device) HaltAtFirst(within time.Duration, isChosen func(disk.Step) bool) (resume func()) {
+	return d.setTrap(within, nil, isChosen)
+}
+
+func (d *device) setTrap(within time.Duration, done <-chan struct{}, isChosen func(disk.Step) bool) (resume func()) {
+	t := &trap{d, isChosen, make(chan struct{}), make(chan struct{}), make(chan struct{})}
 	d.mu.Lock()
 	d.trap = t
 	d.mu.Unlock()
@@ -152,6 +163,9 @@ func (d *device) HaltAtStep(n int, within time.Duration, done <-chan struct{}) (
 	}
 	close(t.cancelled)
 	synctest.Wait()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.trap = nil
 	return nil
 }
 

@@ -46,6 +46,7 @@ var (
 	follow      = kind{"follow", (*synclab.World).RunFollow, 1, 5}
 	routines    = kind{"routines", (*synclab.World).RunRoutine, 1, 4}
 	firstSync   = kind{"first reading", (*synclab.World).RunFirstReading, 1, 5}
+	newDirs     = kind{"new directories", (*synclab.World).RunNewDirs, 1, 8}
 	lateRules   = kind{"late rules", (*synclab.World).RunRules, 4, 4}
 )
 
@@ -53,7 +54,7 @@ var (
 var kinds = [16]kind{
 	faults, firstSync, kills, follow,
 	faults, routines, mishaps, requests,
-	faults, tightDisks, mishaps, follow,
+	faults, tightDisks, mishaps, newDirs,
 	faultsApart, tightDisks, lateRules, follow,
 }
 
@@ -75,6 +76,11 @@ func TestHistories(t *testing.T) {
 		tellOnAllCores(t, cmp.Or(*histories, testset.Count(0, 300, 20_000)))
 		seeds = rareSeeds
 	}
+	t.Log(tellHistories(t, seeds))
+}
+
+// tellHistories returns how often each kind of thing has happened.
+func tellHistories(t *testing.T, seeds []uint64) map[string]int {
 	happened := map[string]int{}
 	changes := openNotifier(t)
 	for _, seed := range seeds {
@@ -86,7 +92,7 @@ func TestHistories(t *testing.T) {
 			})
 		})
 	}
-	t.Log(happened)
+	return happened
 }
 
 // chooseStart returns a time for the virtual clock that is after all real ctimes.
