@@ -158,6 +158,9 @@ func (sn *scanner) readNextGroup(ctx context.Context, root *os.Root, files []*re
 			} else if err == nil {
 				file, one.Info, err = reader.HashAndStatFile(ctx, one.Local, func(n int) { meter.Add(int64(n)) })
 			}
+			if one.Info != nil {
+				one.Info = disk.CompactInfo(one.Info) // the readers may be a million files ahead of the scans
+			}
 			one.Hashed = &file
 			one.Err = err
 		}

@@ -1,7 +1,9 @@
 package synced
 
 import (
+	"io/fs"
 	"os"
+	"path"
 
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/readings"
@@ -32,10 +34,19 @@ func (sn *scanner) prepareWithoutWalk(root *os.Root, done []*readings.File) (fou
 		if !wasAtRest || !r.isSimplyNew(p, file.Local) || !r.prepareDir(index.Parent(p)) {
 			return nil, false
 		}
-		r.found = append(r.found, &foundFile{place: place{path: p, local: file.Local, info: file.Info}})
+		info := namedInfo{file.Info, path.Base(file.Local)}
+		r.found = append(r.found, &foundFile{place: place{path: p, local: file.Local, info: info}})
 	}
 	return r.found, true
 }
+
+// namedInfo gives the name back to a result of disk.CompactInfo.
+type namedInfo struct {
+	fs.FileInfo
+	name string
+}
+
+func (i namedInfo) Name() string { return i.name }
 
 // isSimplyNew reports whether nothing else is known about an entry than that a walk has found it.
 func (r *readyFiles) isSimplyNew(p names.Path, local string) bool {

@@ -28,8 +28,8 @@ type walkedInfo struct {
 	mode fs.FileMode
 }
 
-// compactInfo returns info in a smaller form, without the name of the file.
-func compactInfo(info fs.FileInfo) fs.FileInfo {
+// CompactInfo returns info in a smaller form, without the name of the file.
+func CompactInfo(info fs.FileInfo) fs.FileInfo {
 	i := &walkedInfo{IdentityOf(info), info.Mode()}
 	if !i.ModTime().Equal(info.ModTime()) {
 		return info // the time is centuries away

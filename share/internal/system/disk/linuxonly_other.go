@@ -32,8 +32,8 @@ func readXattrs(*os.File) (access []byte, notes map[string][]byte) { return nil,
 
 func writeXattrs(*os.File, []byte, map[string][]byte) (sameACL bool) { return true }
 
-// compactInfo returns info.
-func compactInfo(info fs.FileInfo) fs.FileInfo { return info }
+// CompactInfo returns info.
+func CompactInfo(info fs.FileInfo) fs.FileInfo { return info }
 
 func (*OpenDir) tryRenameNew(*os.Root, string, string) (renamed bool) { return false }
 

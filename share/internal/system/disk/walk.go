@@ -274,7 +274,7 @@ func (w *Walker) decideWhetherToShare(in *os.Root, base, name string, ignored *p
 	if link {
 		w.recordLink(in, local, p)
 	}
-	return WalkEntry{Local: local, Path: p, Dir: info.IsDir(), Link: link, Real: real, Info: compactInfo(info)}, true
+	return WalkEntry{Local: local, Path: p, Dir: info.IsDir(), Link: link, Real: real, Info: CompactInfo(info)}, true
 }
 
 // includesEntry asks w.Includes. info is nil if the entry can't be read.

@@ -41,7 +41,7 @@ type File struct {
 	Found disk.Identity
 	// The reader sets Hashed, Info and Err before it calls Finish.
 	Hashed *catalog.HashedFile
-	Info   fs.FileInfo // after the reading; may be nil after an error
+	Info   fs.FileInfo // after the reading, without the name; may be nil after an error
 	Err    error
 
 	number        int64 // of the files that were added before
