@@ -92,10 +92,10 @@ func completesEarlyIndex(r *state.Record, answer messages.Message) bool {
 	return r.EarlyStamp != index.Stamp{} && !answer.Reading && answer.IndexNews.Known.Has(r.EarlyStamp)
 }
 
-// isOfFirstReading reports whether a change of the index only adds what the first device had from the start. An undo must not
-// delete that.
+// isOfFirstReading reports whether a change of an early index comes from another device. The history leaves it out, as that of the
+// first device does. Otherwise an undo would delete the first files, or take a rename among them for a deletion.
 func (st *store) isOfFirstReading(c state.Replaced) bool {
-	return c.Was.ID.IsZero() && st.state.Get(c.Path).Stamp.Run != st.state.Run
+	return st.state.Get(c.Path).Stamp.Run != st.state.Run
 }
 
 // holdBackUnreadDirs takes the new directories out of s.found in which all files are still to be read. They are entered with their

@@ -36,6 +36,9 @@ func TestFilesArriveWhileTheFirstDeviceStillReads(t *testing.T) {
 		t.Error("a directory has arrived before its first file")
 	}
 
+	ann.write(tree{"1": "edited"})
+	bob.awaitText("1", "edited")
+
 	bob.stop()
 	bob.start()
 	bob.awaitStatus("ann", func(s share.Synced) bool { return s.Devices[0].Reading })
@@ -45,7 +48,8 @@ func TestFilesArriveWhileTheFirstDeviceStillReads(t *testing.T) {
 		t.Errorf("bob has %+v, want a wait for the rest of the index", s)
 	}
 
-	ann.write(files)
+	files["1"] = "edited"
+	ann.write(tree{"films/long": files["films/long"]})
 	ann.start()
 	awaitFiles(t, files, ann, bob)
 	if steps := bob.listSteps("."); len(steps) > 0 {
