@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/readings"
@@ -61,7 +62,7 @@ func (x *exchange) acceptsEarlyIndex() bool {
 }
 
 func hasNoEntries(dir string) bool {
-	list, err := os.OpenFile(dir, os.O_RDONLY|disk.OpenNonblock, 0)
+	list, err := osfile.OpenFile(dir, os.O_RDONLY|disk.OpenNonblock, 0)
 	if err != nil {
 		return false
 	}
