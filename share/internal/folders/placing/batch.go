@@ -60,6 +60,8 @@ type Batch struct {
 	disk    *disk.TreeSync
 	from    disk.OpenDir    // of the file that is being placed; it stays open within a series of calls of PlaceStaged
 	changed map[string]bool // directories whose entries have changed since the last call of SyncDirs
+
+	inherited inheritance // holds until the next call of SyncDirs
 }
 
 // Target is a file that must be saved.
@@ -118,6 +120,8 @@ func (b *Batch) MarkChanged(dir string) { b.changed[dir] = true }
 // SyncDirs waits until all changes of directories are on the disk.
 func (b *Batch) SyncDirs() error {
 	b.from.Close()
+	b.inherited = inheritance{}
+
 	if len(b.changed) >= changedMax {
 		if err := b.disk.Sync(); err != nil {
 			return err

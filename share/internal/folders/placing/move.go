@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"strings"
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
@@ -26,9 +27,9 @@ func (openError) ProblemKey() string   { return "entry.in_use" }
 func (openError) Is(target error) bool { return target == ErrBusy }
 
 // placeFile moves a complete file to its target. An old file at the target is moved to the directory for
-// old versions. The new file gets the permissions of the old one.
+// old versions. The new file gets the permissions of the old one. Without one, a download gets those that its directory passes on.
 func (b *Batch) placeFile(ctx context.Context, from string, t *Target, outboard *content.Outboard, origin catalog.Origin) error {
-	var old *disk.FileProperties
+	var model *disk.FileProperties
 	var present *Source
 	if s := b.Leaving[t.Local]; s != nil {
 		if err := b.CheckUnedited(ctx, s); err != nil {
@@ -39,12 +40,20 @@ func (b *Batch) placeFile(ctx context.Context, from string, t *Target, outboard 
 		} else if isPresent {
 			present = s
 		}
-		old = s.replaced
+		model = s.replaced
 	}
 	if err := b.MakeDir(path.Dir(t.Local)); err != nil {
 		return err
 	}
-	before, err := b.applyAttrs(from, t, old)
+	if model == nil && strings.HasPrefix(from, stagingPath+"/") {
+		var err error
+		model, err = b.findInherited(path.Dir(from), path.Dir(t.Local))
+		if err != nil {
+			return err
+		}
+	}
+
+	before, err := b.applyAttrs(from, t, model)
 	if err != nil {
 		return err
 	}
@@ -76,16 +85,16 @@ func isSameFileAndMtime(now, before disk.Identity) bool {
 }
 
 // applyAttrs sets the times and permissions of a file before it is moved to its target, and returns its identity. Nobody
-// gets a right that the original does not give, or that the file which is replaced did not give.
-func (b *Batch) applyAttrs(from string, t *Target, old *disk.FileProperties) (disk.Identity, error) {
+// gets a right that the original does not give, or that the model does not give. The model may be nil.
+func (b *Batch) applyAttrs(from string, t *Target, model *disk.FileProperties) (disk.Identity, error) {
 	in, name, err := b.from.Enter(b.Root, from)
 	if err != nil {
 		return disk.Identity{}, err
 	}
 	info, err := disk.LstatIn(in, name)
-	if err != nil || old != nil || !t.hasAttrs(info) {
+	if err != nil || model != nil || !t.hasAttrs(info) {
 		err = disk.Change(disk.StepAttrs, b.Root.Name(), from, func() error {
-			info, err = t.setAttrs(in, name, old)
+			info, err = t.setAttrs(in, name, model)
 			return err
 		})
 	}
@@ -116,15 +125,15 @@ func (t *Target) hasAttrs(info fs.FileInfo) bool {
 }
 
 // setAttrs does the work of applyAttrs, and returns the result of Stat afterwards.
-func (t *Target) setAttrs(in *os.Root, name string, old *disk.FileProperties) (fs.FileInfo, error) {
+func (t *Target) setAttrs(in *os.Root, name string, model *disk.FileProperties) (fs.FileInfo, error) {
 	f, info, err := disk.OpenShared(func(flag int) (*os.File, error) { return in.OpenFile(name, flag, 0) })
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	if mode := t.chooseMode(info.Mode()); old != nil {
-		err = old.ApplyTo(f, mode)
-	} else if mode != info.Mode().Perm() {
+	if model != nil {
+		err = model.ApplyTo(f, t.chooseMode(info.Mode()|model.Mode())) // an ACL may give more than the umask
+	} else if mode := t.chooseMode(info.Mode()); mode != info.Mode().Perm() {
 		err = disk.SetMode(f, mode)
 	}
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
-// planNewDirs returns targets at these paths, whose directories have the mode 0o750.
+// planNewDirs returns a target for each path. Their new directories get the mode 0o750.
 func planNewDirs(b *Batch, paths ...string) (targets []*Target) {
 	for _, local := range paths {
 		targets = append(targets, &Target{Local: local, Entry: names.Entry{ID: content.Root([]byte(local))}})
@@ -22,7 +22,11 @@ func planNewDirs(b *Batch, paths ...string) (targets []*Target) {
 }
 
 // stageFiles writes each target as a download does, with its path as its text.
-func stageFiles(t *testing.T, b *Batch, targets []*Target) (files []Staged) {
+func stageFiles(t *testing.T, b *Batch, targets []*Target) []Staged {
+	return stageFilesWithMode(t, b, targets, 0o600)
+}
+
+func stageFilesWithMode(t *testing.T, b *Batch, targets []*Target, mode fs.FileMode) (files []Staged) {
 	staging, err := b.OpenStaging(targets)
 	must(t, err)
 	defer staging.Close()
@@ -30,7 +34,7 @@ func stageFiles(t *testing.T, b *Batch, targets []*Target) (files []Staged) {
 		if target.dir != nil {
 			must(t, target.dir.create(staging))
 		}
-		must(t, staging.WriteFile(stagedName(target), []byte(target.Local), 0o600))
+		must(t, staging.WriteFile(stagedName(target), []byte(target.Local), mode))
 		files = append(files, Staged{Target: target})
 	}
 	return files

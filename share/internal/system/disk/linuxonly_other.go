@@ -27,11 +27,6 @@ func syncWholeFileSystem(*os.File) error { return nil }
 
 func findWriteError(*os.Root) error { return nil }
 
-// readXattrs returns nothing, because only modes and owners are copied on this system.
-func readXattrs(*os.File) (access []byte, notes map[string][]byte) { return nil, nil }
-
-func writeXattrs(*os.File, []byte, map[string][]byte) (sameACL bool) { return true }
-
 // CompactInfo returns info.
 func CompactInfo(info fs.FileInfo) fs.FileInfo { return info }
 

@@ -10,8 +10,7 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// fileOwner has only the attributes that a user has given to a file, because files on Windows inherit their permissions from
-// the directory.
+// fileOwner has only the attributes that a user has given to a file, because the permissions are in its ACL.
 type fileOwner struct{ attributes uint32 }
 
 func readFileOwner(info fs.FileInfo) fileOwner {

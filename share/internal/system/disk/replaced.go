@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"bytes"
 	"errors"
 	"io/fs"
 	"os"
@@ -51,6 +52,32 @@ func ReadProperties(root *os.Root, name string) (*FileProperties, error) {
 	defer f.Close()
 	r.access, r.notes = readXattrs(f)
 	return r, nil
+}
+
+// NewFileProperties returns the properties that a file gets if it is created in dir, such as the group and the ACL that it inherits.
+func NewFileProperties(root *os.Root, dir string) (*FileProperties, error) {
+	name := newProbeFileName(dir)
+	f, err := root.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o666)
+	if err != nil {
+		return nil, NoSpace(err)
+	}
+	defer root.Remove(name)
+	defer f.Close()
+
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	access, _ := readXattrs(f)
+	return &FileProperties{mode: info.Mode().Perm(), owner: readFileOwner(info), access: access}, nil
+}
+
+// Mode returns the permission bits.
+func (p *FileProperties) Mode() fs.FileMode { return p.mode }
+
+// GivesSameRights reports whether two files have the same mode, owner and ACL.
+func (p *FileProperties) GivesSameRights(other *FileProperties) bool {
+	return p.mode == other.mode && p.owner == other.owner && bytes.Equal(p.access, other.access)
 }
 
 // ApplyTo gives f the properties of the file that f replaces. Other users must not be able to read f before the
