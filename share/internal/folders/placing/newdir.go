@@ -148,9 +148,10 @@ func FindWholeDirs(group []Staged) (whole []StagedDir, rest []Staged) {
 	return whole, rest
 }
 
-// PlaceDir moves a directory to its path, whose parent must exist. to has the target for each of its files, with the same path and
-// content. PlaceDir calls placed with what Lstat has said about the directory, and then b.Saved for each file. After an error nothing
-// has moved, and PlaceStaged can place the files. Call SyncDirs after a series of directories.
+// PlaceDir moves a built directory to its path. The parent must exist. to[i] is the target of d.Files[i].
+//
+// After the move, it tells placed about the directory, and b.Saved about each file. After an error nothing has moved, so the caller
+// can place the files one by one. Call SyncDirs after a series of directories.
 func (b *Batch) PlaceDir(d StagedDir, mode fs.FileMode, to []*Target, placed func(fs.FileInfo)) error {
 	info, err := b.checkBuiltDir(d, mode)
 	if err != nil {
@@ -198,9 +199,11 @@ func (b *Batch) checkBuiltDir(d StagedDir, mode fs.FileMode) (fs.FileInfo, error
 		return nil, err
 	}
 
+	hasOnlyWantedFiles := info.IsDir() && len(entries) == len(d.Files)
 	isTooOpen := info.Mode().Perm()&^mode&0o077 != 0
+	hasRightAccess := !isTooOpen && passOnTheSame(b.Root, d.Path(), path.Dir(d.Local()))
 	replaces := slices.ContainsFunc(d.Files, func(f Staged) bool { return b.Leaving[f.Target.Local] != nil })
-	if !info.IsDir() || len(entries) != len(d.Files) || isTooOpen || replaces || !passOnTheSame(b.Root, d.Path(), path.Dir(d.Local())) {
+	if !hasOnlyWantedFiles || !hasRightAccess || replaces {
 		return nil, errNotAsWanted
 	}
 	return info, nil

@@ -40,11 +40,13 @@ func (x *exchange) awaitsRest() bool {
 	return x.store.record.EarlyStamp != index.Stamp{} && x.findFirstDevice() != nil
 }
 
-// mayRestArriveSoon reports whether a device that may have the rest of the index is online. The caller holds mu.
+// mayRestArriveSoon reports whether a device that may have the rest of the index is online, or about to be. The caller holds mu.
 func (x *exchange) mayRestArriveSoon() bool {
 	first := x.findFirstDevice()
 	for _, d := range x.devices {
-		if (d.online && d == first) || (!d.online && (d.answers || !d.tried)) {
+		isReading := d.online && d == first
+		mayComeOnline := !d.online && (d.answers || !d.tried)
+		if isReading || mayComeOnline {
 			return true
 		}
 	}

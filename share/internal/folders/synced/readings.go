@@ -44,10 +44,17 @@ type surplusFile struct {
 
 // addToSurplus reports whether it has taken an entry that would otherwise be added to s.found.
 func (s *scan) addToSurplus(at place, was state.LocalFile) bool {
-	_, named := s.scope[at.local]
-	if len(s.found) < QuickFiles+ResultsMax || named || was != (state.LocalFile{}) || at.info.IsDir() || at.info.Size() > quickFileBytes || s.wasHeld[at.local] || excludes.IsIgnoreFile(at.local) {
+	if len(s.found) < QuickFiles+ResultsMax {
 		return false
 	}
+
+	_, isNamed := s.scope[at.local]
+	isSmallNewFile := was == state.LocalFile{} && !at.info.IsDir() && at.info.Size() <= quickFileBytes
+	needsThisScan := isNamed || s.wasHeld[at.local] || excludes.IsIgnoreFile(at.local)
+	if !isSmallNewFile || needsThisScan {
+		return false
+	}
+
 	s.surplus = append(s.surplus, surplusFile{&readings.File{Local: at.local, Found: disk.IdentityOf(at.info)}, at.path, at.unsure})
 	return true
 }

@@ -52,7 +52,9 @@ func (i namedInfo) Name() string { return i.name }
 func (r *readyFiles) isSimplyNew(p names.Path, local string) bool {
 	_, hasProblem := r.unread.problems[local]
 	isUnknown := r.state.Get(p) == index.Version{} && r.state.Here.Get(p) == state.LocalFile{}
-	return isUnknown && !hasProblem && !r.late[local] && !r.written[local] && r.state.FindLocalPath(p) == local
+	hasChanged := r.late[local] || r.written[local]
+	isRenamedHere := r.state.FindLocalPath(p) != local
+	return isUnknown && !hasProblem && !hasChanged && !isRenamedHere
 }
 
 // prepareDir reports whether new files may be entered in a directory. It adds those that holdBackUnreadDirs has left out.

@@ -63,7 +63,7 @@ func (ru *Rules) DropWithheld(found catalog.Holders, from Asker) (rest catalog.H
 	return rest
 }
 
-// mayWithhold reports whether r may have files that it does not give to all who may download it.
+// mayWithhold reports whether some files of a share may be for fewer people than the share itself.
 func mayWithhold(r catalog.Record) bool {
 	return r.Stage == catalog.StageSynced || r.IsForPin() || HasFixedListing(r)
 }
