@@ -48,6 +48,24 @@ func rowSwarmOffice(way swarmWay) func(*trial) {
 	return swarmRow{plan: plan, way: way, copiesMax: 1.25}.run
 }
 
+// rowSwarmWiFi compares a class on one Wi-Fi with the same class whose devices do not help each other.
+func rowSwarmWiFi(split fileSplit, isSharerOnAir bool) func(*trial) {
+	return func(x *trial) {
+		x.needs("tc")
+		plan := swarmPlan{topology: lab.WiFi(80, isSharerOnAir), receivers: 6, bytes: x.scaled(25e6, 1e6), split: split}
+		if isSharerOnAir {
+			plan.bytes /= 2
+		}
+
+		var helped, alone swarmRounds
+		took := x.contest(0,
+			contender{"get", func(int) time.Duration { return helped.addRound(x, plan, (*swarm).preparePlainGet) }},
+			contender{"get --no-serve", func(int) time.Duration { return alone.addRound(x, plan, (*swarm).prepareGetWithoutServing) }})
+		x.compareTimes(took, "get", "get --no-serve", 1.1)
+		x.note("the sharer sends", "%.4g copies", helped.copies.median())
+	}
+}
+
 // In the next three rows, receivers are of little or no help. Compare their times with those of an earlier release (-program).
 
 func rowSwarmAlone(split fileSplit) func(*trial) {

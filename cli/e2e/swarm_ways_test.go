@@ -26,6 +26,16 @@ func (s *swarm) prepareGet() swarmTransfer {
 	return s.downloadWith(s.startServingGet)
 }
 
+func (s *swarm) preparePlainGet() swarmTransfer {
+	s.addData()
+	return s.downloadWith(s.startGet)
+}
+
+func (s *swarm) prepareGetWithoutServing() swarmTransfer {
+	s.addData()
+	return s.downloadWith(func(d *swarmDevice) { d.command = s.start(d, "get", swarmData, "--no-serve") })
+}
+
 func (s *swarm) prepareGetWithDaemons() swarmTransfer {
 	s.startDaemons(s.receivers...)
 	s.addData()

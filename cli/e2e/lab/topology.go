@@ -64,6 +64,32 @@ func (nw *Network) GuestNetwork(receivers int) Topology {
 	return room
 }
 
+// WiFi returns a Classroom in which all packets from and to the receivers share one rate. So a packet between two of them takes twice
+// as much of it. The sharer has a cable, unless it is on the air too.
+func WiFi(megabits int, isSharerOnAir bool) func(*Network, int) Topology {
+	return func(nw *Network, receivers int) Topology {
+		nw.T.Helper()
+		room := nw.Classroom(receivers)
+		accessPoint := nw.prefix + "sw"
+		nw.Run("ip", "-n", accessPoint, "link", "add", "air", "up", "type", "ifb")
+		nw.RunIn(accessPoint, "tc", "qdisc", "add", "dev", "air", "root", "tbf", "rate", fmt.Sprint(megabits, "mbit"), "burst", "32k", "latency", "100ms")
+
+		onAir := receivers
+		if isSharerOnAir {
+			onAir++
+		}
+		for i := range onAir {
+			port := fmt.Sprint("p", nw.links-i) // the receivers were connected last
+			nw.RunIn(accessPoint, "tc", "qdisc", "add", "dev", port, "clsact")
+			for _, way := range []string{"ingress", "egress"} {
+				nw.RunIn(accessPoint, "tc", "filter", "add", "dev", port, way, "protocol", "all", "u32", "match", "u32", "0", "0",
+					"action", "mirred", "egress", "redirect", "dev", "air")
+			}
+		}
+		return room
+	}
+}
+
 // DistantMachines gives each pair of machines a round trip of 40 ms.
 func (nw *Network) DistantMachines(receivers int) Topology {
 	nw.T.Helper()

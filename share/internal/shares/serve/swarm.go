@@ -39,6 +39,7 @@ type swarmServer struct {
 	key    string // of the swarm
 	member *swarm.Member
 	tally  *swarmTally
+	sent   int64 // the last result of uploads.sentTo
 }
 
 // serveSwarm closes the stream without an answer if the peer may not join, as it does for an unknown share.
@@ -153,8 +154,12 @@ func (w *swarmServer) sendAdvice(ctx context.Context, batches <-chan []wire.Swar
 }
 
 func (w *swarmServer) recordAndAdvise(reports []wire.SwarmMessage) (advice []wire.SwarmMessage, isWaiting bool) {
+	sentBefore := w.sent
+	w.sent = w.uploads.sentTo(w.from.ID)
+
 	w.swarms.mu.Lock()
 	defer w.swarms.mu.Unlock()
+	w.member.RecordSent(max(0, w.sent-sentBefore))
 	now := time.Since(w.swarms.began)
 	for _, m := range reports {
 		w.member.Record(m, now)

@@ -95,6 +95,16 @@ func (u *uploads) countSent(p peer.ID, id content.ID, bytes int, isFile bool) {
 	}
 }
 
+// sentTo returns the bytes that were sent to p since it last had no stream.
+func (u *uploads) sentTo(p peer.ID) int64 {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if to := u.byPeer[p]; to != nil {
+		return to.Bytes
+	}
+	return 0
+}
+
 // countFromOthers counts bytes of a share that p, which has a stream open, has got from other peers.
 func (u *uploads) countFromOthers(p peer.ID, share content.ID, bytes int64) {
 	u.mu.Lock()

@@ -86,13 +86,19 @@ type round struct {
 	usable  holderSet
 	near    holderSet // usable, and on the download's local network
 	free    holderSet // usable, and with room in their links
+
+	holdersLoad int64 // bytes that are requested from holders
 }
 
 func (m *Member) beginRound(now time.Duration) *round {
 	r := &round{Member: m, now: now}
 	for _, l := range m.holders {
+		r.holdersLoad += l.load
 		if l.isUnreachable || now < l.pausedUntil {
 			r.failing.add(l.holder())
+			continue
+		}
+		if m.swarm.help.state == paused {
 			continue
 		}
 		if l.requestsMax > 0 {
@@ -148,11 +154,15 @@ func (r *round) isSoonAt(w *want, devices *holderSet) bool {
 
 func (r *round) askHolders(waiting []*want) {
 	for _, w := range waiting {
+		if !r.swarm.help.allowsRequest(r.holdersLoad) {
+			return
+		}
 		l := r.chooseHolder(w)
 		if l == nil {
 			continue
 		}
 		r.beginRequest(w, l, r.now)
+		r.holdersLoad += int64(w.bytes)
 		if !l.hasRoom() {
 			r.free.remove(l.holder())
 		}

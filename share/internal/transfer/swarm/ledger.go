@@ -76,11 +76,20 @@ func (l *ledger) forgetSwarm(s *swarm) {
 
 const holderNumbers = 256
 
+// DevicesMax is how many devices a swarm has. Further ones download alone until there is room.
+const DevicesMax = holderNumbers - 1
+
 type holderSet [holderNumbers / 64]uint64
 
 func (s *holderSet) add(h wire.Holder)      { s[h/64] |= 1 << (h % 64) }
 func (s *holderSet) remove(h wire.Holder)   { s[h/64] &^= 1 << (h % 64) }
 func (s *holderSet) has(h wire.Holder) bool { return s[h/64]&(1<<(h%64)) != 0 }
+
+func (s *holderSet) addAll(other *holderSet) {
+	for i := range s {
+		s[i] |= other[i]
+	}
+}
 
 func (s *holderSet) overlaps(other *holderSet) bool {
 	return s[0]&other[0]|s[1]&other[1]|s[2]&other[2]|s[3]&other[3] != 0

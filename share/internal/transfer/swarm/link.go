@@ -38,6 +38,7 @@ type link struct {
 	rate      float64       // bytes per second; 0: unknown
 	quickest  time.Duration // of all answers; 0: unknown
 
+	hasFailed   bool // its last request has
 	pause       time.Duration
 	pausedUntil time.Duration
 }
@@ -69,10 +70,12 @@ func (l *link) recordDelivery(r *request, bytes int64, now time.Duration) {
 		l.window = max(fitting, 1)
 	}
 	l.pause /= 2
+	l.hasFailed = false
 }
 
 // recordFailure pauses the link, at least for the time that the failed request has wasted.
 func (l *link) recordFailure(r *request, now time.Duration) {
+	l.hasFailed = true
 	if now < l.pausedUntil {
 		return
 	}

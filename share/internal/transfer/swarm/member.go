@@ -24,6 +24,8 @@ type Member struct {
 	wants  map[wire.GroupKey]*want
 	byAge  []*want // the oldest first; may include ended ones
 	advice []wire.SwarmMessage
+
+	unconfirmed int64 // bytes that the source has sent, and for which no report has counted yet
 }
 
 type want struct {
@@ -58,6 +60,21 @@ func (m *Member) Record(msg wire.SwarmMessage, now time.Duration) {
 			m.recordOutcome(w, msg, now)
 		}
 	}
+}
+
+// RecordSent notes further bytes that the source has sent to the download's peer. Only those count for the source's rate, so that a
+// false report can't pause the holders.
+func (m *Member) RecordSent(bytes int64) { m.unconfirmed += bytes }
+
+func (m *Member) recordDelivery(w *want, now time.Duration) {
+	d := delivery{bytes: int64(w.bytes), askedAt: w.request.askedAt, isFromHolder: m.isAskedOfHolder(w)}
+	w.request.link.recordDelivery(w.request, d.bytes, now)
+
+	if !d.isFromHolder {
+		d.bytes = min(d.bytes, m.unconfirmed)
+		m.unconfirmed -= d.bytes
+	}
+	m.swarm.help.recordDelivery(d, len(m.swarm.members), now)
 }
 
 func (m *Member) findLink(h wire.Holder) *link {
@@ -122,7 +139,7 @@ func (m *Member) recordOutcome(w *want, msg wire.SwarmMessage, now time.Duration
 		m.removeWant(w)
 	case wire.SwarmGot:
 		if isCurrent {
-			w.request.link.recordDelivery(w.request, int64(w.bytes), now)
+			m.recordDelivery(w, now)
 		}
 		m.endRequest(w)
 		w.group.arriving.add(m.device.number) // until it is on the disk
@@ -138,6 +155,7 @@ func (m *Member) beginRequest(w *want, l *link, now time.Duration) {
 	l.load += int64(w.bytes)
 	w.group.arriving.add(m.device.number)
 	w.group.askedAt = now
+	m.swarm.help.recordRequest(now)
 	m.tell(wire.SwarmMessage{Kind: wire.SwarmAsk, Holder: l.holder(), Key: w.group.key})
 }
 

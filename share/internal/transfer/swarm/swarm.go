@@ -6,7 +6,8 @@
 // and the holders send the others. The source repeats a group only if its link would otherwise be idle.
 //
 // Each link has its own window, and a report about a holder changes only the links of the download that sent it. So a slow
-// or lying peer can't take the source away from the others.
+// or lying peer can't take the source away from the others. All holders pause while the swarm is faster without them (help.go).
+// leave.go tells whether the downloads can finish without the source.
 //
 // The package has no goroutines, clock or I/O, and is not safe for concurrent use. Times are measured from any fixed moment.
 // It knows neither files nor permissions: package access decides who may join, and the content moves by ordinary requests.
@@ -39,6 +40,7 @@ type swarm struct {
 	devices [holderNumbers]*device // by number
 	members []*Member
 	changes int // how often a device has come or gone
+	help    help
 
 	sorting [ranks][]*want // memory for listRarestFirst
 }
