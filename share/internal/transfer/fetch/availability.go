@@ -71,7 +71,7 @@ func (p *participant) pollGroupsAndPeers(ctx context.Context) {
 			empty = 0
 			p.recordAvailableGroups(h)
 			p.fetch.Sources.dropImplausibleAddrs(h.peers, p.remote)
-			if !p.introducesPeers() {
+			if !p.fetch.roleOf(p.source).introducesPeers() {
 				p.fetch.Sources.dialReportedPeers(p.fetch.Dials, h.peers, p.remote)
 			}
 			wait = havesInterval
@@ -89,26 +89,15 @@ func (p *participant) pollGroupsAndPeers(ctx context.Context) {
 	}
 }
 
-// introducesPeers reports whether the source has lacked nothing, and its swarm stream names peers that can all be reached.
-// Then the addresses that it reports are not needed.
-func (p *participant) introducesPeers() bool {
-	g := p.remote.guide.Load()
-	if g == nil || !p.fetch.seeds() {
-		return false
-	}
-	return !g.source.isIncomplete.Load() && !g.lacksHolder.Load()
-}
-
-// isCompleteGuide reports whether the source need not be asked for its chunk groups or for peers.
-func (p *participant) isCompleteGuide() bool { return guideOf(p.source) != nil && p.introducesPeers() }
-
 // awaitNeedToPoll waits while a guide decides what the source is asked for.
 func (p *participant) awaitNeedToPoll(ctx context.Context) error {
 	for ctx.Err() == nil {
-		if p.isCompleteGuide() {
-			p.recordAvailableGroups(havesAnswer{all: true, size: p.fetch.Size})
-		} else if !p.fetch.Sources.isLeftToGuide(p.source) {
+		role := p.fetch.roleOf(p.source)
+		if role.isPolled() {
 			return nil
+		}
+		if role == roleGuide {
+			p.recordAvailableGroups(havesAnswer{all: true, size: p.fetch.Size})
 		}
 		chans.Await(ctx, time.After(havesInterval))
 	}

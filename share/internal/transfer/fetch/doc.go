@@ -14,6 +14,7 @@
 //	width.go         decides how many connections to open to a peer
 //	remote_stuck.go  replaces QUIC connections that stall when the path's MTU shrinks
 //	swarm*.go        gets data from other downloading peers, as a source advises
+//	progress.go      tells the sources how far the download is
 //	transfer.go      a [Transfer] is content that is partly on this machine; other peers
 //	                 can already download it
 //	copy.go          lets other downloads of this peer copy from a Transfer
@@ -22,6 +23,20 @@
 //	limit.go         a [Limiter] limits the transfer rate
 //
 // A Sink only receives data that was verified against the content ID.
+//
+// In a swarm, each source has a role (swarm_role.go). A source is incomplete once it has lacked something.
+//
+//	role              when                                 data comes    polled for
+//	rolePlain         no swarm stream, or no holder is     on request    groups and peers
+//	                  reached, or incomplete and silent
+//	roleSilentGuide   it has named no holder yet           on request    groups
+//	roleGuide         all its holders are reached          by advice     nothing
+//	rolePartialGuide  it is incomplete, or only some of    by advice     groups and peers
+//	                  its holders are reached
+//	roleHolder        it is incomplete, and a complete     by that       nothing
+//	                  guide has named it                   guide's advice
+//
+// When a swarm stream ends, its source becomes plain, and so do its holders.
 //
 // The package does not know shares or target paths. Start reading at Fetch.Run.
 //

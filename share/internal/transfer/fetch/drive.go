@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"sync"
 	"time"
 
@@ -34,6 +35,7 @@ func (f *Fetch) downloadMissingGroups(run context.Context, opener Source) error 
 	g, ctx := errgroup.WithContext(ctx)
 	active := map[Source]bool{}
 	tick := time.Tick(reviewInterval)
+	askAgain := time.Tick(havesIntervalComplete)
 	for {
 		live, more, changed := f.Sources.Current()
 		for _, s := range live {
@@ -66,6 +68,8 @@ func (f *Fetch) downloadMissingGroups(run context.Context, opener Source) error 
 			}
 			f.progress.Ring()
 			f.mu.Unlock()
+		case <-askAgain:
+			maps.DeleteFunc(active, func(s Source, _ bool) bool { return f.mayGetMore(s) })
 		case <-ctx.Done():
 			err := g.Wait()
 			if done, _, _, _ := f.sourceStatus(); done { // the last chunk group arrived at the same time
@@ -76,6 +80,14 @@ func (f *Fetch) downloadMissingGroups(run context.Context, opener Source) error 
 	}
 	cancel() // cancel duplicate requests
 	return f.completionError(g.Wait())
+}
+
+// mayGetMore reports whether s was given up for this file, but is a former holder that may still get it from others.
+func (f *Fetch) mayGetMore(s Source) bool {
+	f.mu.Lock()
+	isGivenUp := f.participants[s] == nil
+	f.mu.Unlock()
+	return isGivenUp && f.Sources.isAdopted(s)
 }
 
 // completionError returns the error of a download whose chunk groups have all arrived. The argument err is the first
@@ -115,13 +127,15 @@ func (f *Fetch) addSource(ctx context.Context, g *errgroup.Group, s Source, prov
 	if r, ok := s.(*Remote); ok && f.shouldAskAvailability() {
 		p.remote = r
 	}
+	role := f.roleOf(s)
+
 	f.mu.Lock()
 	f.next++
 	p.number = f.next
 	f.participants[s] = p
 	join := f.download.JoinPartial
 	switch {
-	case p.remote == nil, p.isCompleteGuide():
+	case p.remote == nil, role == roleGuide:
 		join = f.download.Join
 	case provedSize:
 		join = f.download.JoinGuessed
@@ -201,9 +215,9 @@ const refusedMax = 64
 func (p *participant) runRequests(ctx context.Context) error {
 	f := p.fetch
 	for {
-		isLeftToGuide := f.Sources.isLeftToGuide(p.source)
+		role := f.roleOf(p.source)
 		f.mu.Lock()
-		span, ok := p.pickSpan(isLeftToGuide)
+		span, ok := p.pickSpan(role)
 		done := f.download.Done()
 		progress := f.progress.Next()
 		sinkErr := f.sinkErr
@@ -222,8 +236,8 @@ func (p *participant) runRequests(ctx context.Context) error {
 }
 
 // pickSpan returns the next request to the source. The caller holds p.fetch.mu.
-func (p *participant) pickSpan(isLeftToGuide bool) (_ content.Span, ok bool) {
-	if isLeftToGuide {
+func (p *participant) pickSpan(role role) (_ content.Span, ok bool) {
+	if !role.isAskedForData() {
 		return content.Span{}, false
 	}
 	f := p.fetch

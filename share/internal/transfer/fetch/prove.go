@@ -58,6 +58,8 @@ func (f *Fetch) openWithProof(ctx context.Context) (prover Source, _ *proof, _ e
 	defer hedge.Stop()
 	running := 0
 	due := true
+	var lacking []Source // former holders, which may still get the content from others
+	var askAgain <-chan time.Time
 	for {
 		s, more, change := f.nextUntriedSource(tried)
 		switch {
@@ -101,6 +103,10 @@ func (f *Fetch) openWithProof(ctx context.Context) (prover Source, _ *proof, _ e
 				}
 			} else if errors.Is(r.err, ErrNotHeld) {
 				f.Sources.markIncomplete(r.source)
+				if f.Sources.isAdopted(r.source) {
+					lacking = append(lacking, r.source)
+					askAgain = time.After(havesIntervalComplete)
+				}
 			} else if ctx.Err() == nil {
 				f.Sources.penalizeSource(r.source, r.err)
 			}
@@ -109,6 +115,11 @@ func (f *Fetch) openWithProof(ctx context.Context) (prover Source, _ *proof, _ e
 				f.Sources.moveSourceToEnd(last)
 			}
 			due = true
+		case <-askAgain:
+			for _, s := range lacking {
+				delete(tried, s)
+			}
+			lacking = nil
 		case <-change:
 		case <-ctx.Done():
 			return nil, nil, ctx.Err()

@@ -252,14 +252,14 @@ func (s *SmallFetch) keepRequestingFiles(ctx context.Context, p pipeline, src *s
 	for window := smallWindowMin; ; {
 		var files []*SmallFile
 		lost := p.isDisconnected()
-		isLeftToGuide := s.sources.isLeftToGuide(p)
+		role := s.sources.roleOf(p)
 		window = min(window, p.maxPendingFiles())
 		s.mu.Lock()
 		src.refillAt = window - min(window, smallWindowMax)/2
 		owed := src.pending
 		gone := src.useless
 		rest := time.Until(src.pausedUntil)
-		mayBeAsked := !gone && rest <= 0 && !isLeftToGuide
+		mayBeAsked := !gone && rest <= 0 && role.isAskedForData()
 		if owed <= src.refillAt && mayBeAsked {
 			n := min(window-owed, smallWindowMax)
 			if lost {

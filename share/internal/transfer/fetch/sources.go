@@ -43,6 +43,7 @@ type SourceSet struct {
 	forOthers atomic.Bool // Audience.IncludesOthers
 
 	membership atomic.Pointer[membership] // nil before JoinSwarm
+	reporter   atomic.Pointer[reporter]   // nil before BeginReports
 
 	restricted atomic.Bool // see Restricted
 	limitNoted sync.Once   // the user was told of a relay's daily limit
@@ -53,6 +54,7 @@ type SourceSet struct {
 	dropped       []*Remote       // dropped peers, which Close must still close
 	spares        []peer.AddrInfo // peers that were not dialled because there were enough sources
 	fallbacks     []peer.AddrInfo // see AddFallbackPeers
+	adopted       []peer.ID       // see adoptHolder
 	stats         map[peer.ID]*report.SourceStat
 	seen          map[peer.ID]bool
 	addrsOf       map[peer.ID][]ma.Multiaddr // for each peer, the addresses at which it was dialled
@@ -152,7 +154,7 @@ func (ss *SourceSet) Current() (live []Source, more bool, changed <-chan struct{
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	changed = ss.changed.Next()
-	live = slices.DeleteFunc(slices.Clone(ss.live), ss.isLeftToGuideLocked)
+	live = slices.DeleteFunc(slices.Clone(ss.live), func(s Source) bool { return !ss.roleOfLocked(s).isAskedForData() })
 	return live, ss.pending > 0, changed
 }
 

@@ -214,7 +214,7 @@ func (ss *SourceSet) keepAsSparePeer(p peer.AddrInfo, neighbor bool) (kept bool)
 	if neighbor {
 		room += neighborsMax
 	}
-	if len(ss.live) < room {
+	if len(ss.live) < room || slices.Contains(ss.adopted, p.ID) {
 		return false
 	}
 	ss.spares = append(ss.spares, p)
@@ -232,14 +232,19 @@ func (ss *SourceSet) dialSparePeers(ctx context.Context) (anyDialled bool) {
 		return false
 	}
 	for _, p := range ss.spares[:n] {
-		ss.startAddingSources(func(done func()) {
-			r, _ := ss.dialSource(ctx, p, false)
-			done()
-			ss.keepSourceConnected(ctx, p, r)
-		})
+		ss.startDialingSpare(ctx, p)
 	}
 	ss.spares = ss.spares[n:]
 	return true
+}
+
+// The caller holds ss.mu.
+func (ss *SourceSet) startDialingSpare(ctx context.Context, p peer.AddrInfo) {
+	ss.startAddingSources(func(done func()) {
+		r, _ := ss.dialSource(ctx, p, false)
+		done()
+		ss.keepSourceConnected(ctx, p, r)
+	})
 }
 
 // dialSource connects to a peer and adds it to the sources. On failure it records and returns the error. The
@@ -308,6 +313,7 @@ func (ss *SourceSet) dialSource(ctx context.Context, p peer.AddrInfo, wasUseful 
 	if s := ss.membership.Load(); s != nil {
 		s.startGuide(r)
 	}
+	ss.startReporting(r)
 	ss.changed.Ring()
 	isAdded, expected = true, ss.expected
 	return r, nil

@@ -2,6 +2,7 @@ package fetch
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -27,15 +28,16 @@ type membership struct {
 
 	mu        sync.Mutex // guards all below
 	holders   map[peer.ID]*holder
-	dials     int             // number of holders so far
-	held      []wire.GroupKey // the latest chunk groups that this download serves
-	forgotten int             // number of earlier ones
+	dials     int              // number of holders so far
+	met       map[peer.ID]bool // these holders, and the sources that have named them
+	held      []wire.GroupKey  // the latest chunk groups that this download serves
+	forgotten int              // number of earlier ones
 }
 
 // JoinSwarm lets the download exchange data with other peers that download this share from the same sources. The caller
 // must serve them what it saves. ctx is the context of the download. Only the first call has an effect.
 func (ss *SourceSet) JoinSwarm(ctx context.Context, share wire.ShareRef) {
-	s := &membership{holders: map[peer.ID]*holder{}, toldFromOthers: map[peer.ID]int64{}}
+	s := &membership{holders: map[peer.ID]*holder{}, met: map[peer.ID]bool{}, toldFromOthers: map[peer.ID]int64{}}
 	s.startGuide = func(r *Remote) {
 		if !ss.closed && ss.engine.node.Speaks(r.id, wire.SwarmProtocol) {
 			ss.group.Go(func() { ss.followGuide(ctx, r, share) })
@@ -51,6 +53,39 @@ func (ss *SourceSet) JoinSwarm(ctx context.Context, share wire.ShareRef) {
 			s.startGuide(r)
 		}
 	}
+}
+
+// ListSwarm returns the holders that the download has met, and their guides. It is empty if the download has always been alone.
+func (ss *SourceSet) ListSwarm() []peer.ID {
+	s := ss.membership.Load()
+	if s == nil {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Keys(s.met))
+}
+
+// CountCrowd returns how many downloads, including this one, share what a source sends to one of them. With as many holders as a
+// guide names, it assumes a full swarm.
+func (ss *SourceSet) CountCrowd() int {
+	s := ss.membership.Load()
+	if s == nil {
+		return 1
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	connected := 0
+	for _, h := range s.holders {
+		if h.remote.Load() != nil {
+			connected++
+		}
+	}
+	if connected >= wire.HoldersMax {
+		return swarm.DevicesMax
+	}
+	return 1 + connected
 }
 
 // announceGroup tells the guides that other peers can download a chunk group from this one.
@@ -99,37 +134,6 @@ func (ss *SourceSet) takeBytesFromOthers(source peer.ID) (bytes int64) {
 	bytes -= told[source]
 	told[source] += bytes
 	return bytes
-}
-
-// guideOf returns the guide through which data should be requested from s, or nil.
-func guideOf(s Source) *guide {
-	r, ok := s.(*Remote)
-	if !ok {
-		return nil
-	}
-	if g := r.guide.Load(); g != nil && g.isLeading.Load() {
-		return g
-	}
-	return nil
-}
-
-// isLeftToGuide reports whether s is only asked when a guide says so. That goes for a holder that has shown itself to be
-// incomplete, as long as its guide's source has not. So no guide can hide a complete source.
-func (ss *SourceSet) isLeftToGuide(s Source) bool {
-	ss.mu.Lock()
-	defer ss.mu.Unlock()
-	return ss.isLeftToGuideLocked(s)
-}
-
-func (ss *SourceSet) isLeftToGuideLocked(s Source) bool {
-	r, ok := s.(*Remote)
-	if !ok || !r.isIncomplete.Load() {
-		return false
-	}
-	return slices.ContainsFunc(ss.live, func(other Source) bool {
-		g := guideOf(other)
-		return g != nil && !g.source.isIncomplete.Load() && g.hasHolder(r.id)
-	})
 }
 
 // markIncomplete records that s lacks something that the download needs.

@@ -45,9 +45,8 @@ type guide struct {
 	source     *Remote
 	stream     network.Stream
 
-	isLeading   atomic.Bool // a holder is connected, or is being dialled for the first time
-	lacksHolder atomic.Bool // a holder can't be reached
-	bypassing   sync.Once   // see askHoldersDirectly
+	contact   atomic.Int32 // a contact; only the writer changes it
+	bypassing sync.Once    // see askHoldersDirectly
 
 	wake chan struct{} // capacity 1; there is something to report
 	urge chan struct{} // the same, and it should not wait
@@ -180,7 +179,7 @@ func (g *guide) listConnectedHolders() (peers []peer.AddrInfo) {
 
 func (g *guide) addHoldersToSources(ctx context.Context) {
 	for _, p := range g.listConnectedHolders() {
-		g.sources.TryPeer(ctx, p)
+		g.sources.adoptHolder(ctx, p)
 	}
 }
 
@@ -304,13 +303,16 @@ func (g *guide) reviewLinks() {
 			g.reportReach(number, r)
 		}
 	}
-	leads := failed < len(g.holders)
+	reached := judgeContact(len(g.holders), failed)
 	g.mu.Unlock()
 
-	g.lacksHolder.Store(failed > 0)
-	if g.isLeading.Swap(leads) == leads {
+	hasLed := g.role().leads()
+	g.contact.Store(int32(reached))
+	leads := g.role().leads()
+	if leads == hasLed {
 		return
 	}
+
 	if leads {
 		g.source.recallRequests()
 	}
@@ -333,7 +335,7 @@ func (g *guide) reportReach(number wire.Holder, r *Remote) {
 
 func (g *guide) flushReports(within time.Duration) error {
 	var haves []byte // collected first, so that none comes before the report of its arrival
-	if g.isLeading.Load() && !g.sources.isLeftToGuide(g.source) {
+	if g.sources.roleOf(g.source).leads() {
 		before := g.told
 		haves, g.told = g.membership.appendHaves(nil, before)
 		g.skipsLeft.Add(int64(g.told - before))

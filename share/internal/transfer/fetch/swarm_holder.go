@@ -2,6 +2,7 @@ package fetch
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -46,6 +47,8 @@ func (g *guide) meetHolder(ctx context.Context, id peer.ID) *holder {
 		h := &holder{id: id, namedBy: g.source.id, stop: stop, guides: map[*guide]bool{}}
 		s.holders[id] = h
 		s.dials++
+		s.met[id] = true
+		s.met[g.source.id] = true
 		g.sources.group.Go(func() { g.sources.keepHolderConnected(ctx, h) })
 	}
 	s.holders[id].guides[g] = true
@@ -61,6 +64,29 @@ func (g *guide) partFromHolder(h *holder) {
 		h.stop()
 		delete(s.holders, h.id)
 	}
+}
+
+// adoptHolder makes an ordinary source of a holder, even beyond SourcesMax. Without the guide's source, each holder may be the only one
+// that has some chunk group.
+func (ss *SourceSet) adoptHolder(ctx context.Context, p peer.AddrInfo) {
+	ss.mu.Lock()
+	if len(ss.adopted) < holdersMax && !slices.Contains(ss.adopted, p.ID) {
+		ss.adopted = append(ss.adopted, p.ID)
+	}
+	i := slices.IndexFunc(ss.spares, func(spare peer.AddrInfo) bool { return spare.ID == p.ID })
+	if i >= 0 && !ss.closed {
+		ss.startDialingSpare(ctx, ss.spares[i])
+		ss.spares = slices.Delete(ss.spares, i, i+1)
+	}
+	ss.mu.Unlock()
+
+	ss.TryPeer(ctx, p)
+}
+
+func (ss *SourceSet) isAdopted(s Source) bool {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	return slices.Contains(ss.adopted, s.Peer())
 }
 
 func (ss *SourceSet) keepHolderConnected(ctx context.Context, h *holder) {

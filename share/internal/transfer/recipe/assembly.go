@@ -303,7 +303,10 @@ func (s *search) findChunks(ctx context.Context, p *plan) (enough bool) {
 		s.old.indexAll(ctx, s.Meter.Checked)
 		s.old.matchInIndex(p)
 	}
-	return p.missing < groupLen && s.old.isWorthAssembling(p, groupLen)
+
+	// Each download of a swarm gets its ranges from the source, which sends a whole group only once.
+	isCheaperForSource := p.missing*s.Sources.CountCrowd() < groupLen
+	return isCheaperForSource && s.old.isWorthAssembling(p, groupLen)
 }
 
 // mayIndexAll reports whether an index of the whole old version can save more time than it takes on a slow line.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
-	"github.com/p2pshare/p2pshare/node/strictjson"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
@@ -86,15 +85,8 @@ func (m SwarmMessage) Append(b []byte) []byte {
 	return append(b, m.Peer...)
 }
 
-// ReadShareRef reads the first line of a swarm stream. It must fit into the buffer of r.
-func ReadShareRef(r *bufio.Reader) (share ShareRef, err error) {
-	line, err := ReadLine(r)
-	if err != nil {
-		return share, err
-	}
-	err = strictjson.Decode(line, &share)
-	return share, err
-}
+// ReadShareRef reads the first line of a swarm or progress stream. It must fit into the buffer of r.
+func ReadShareRef(r *bufio.Reader) (ShareRef, error) { return readJSONLine[ShareRef](r) }
 
 // ReadSwarmMessages waits for a message, and returns it with those that have arrived behind it.
 func ReadSwarmMessages(r *bufio.Reader) (batch []SwarmMessage, _ error) {
