@@ -80,10 +80,11 @@ func (c *changeCounter) count(next <-chan struct{}) int64 {
 }
 
 // ClearActivity empties the activity list, and erases the messages of ended offers, except received ones that may be unread.
-// It also forgets the results of searches. It changes neither files nor the histories of synced folders.
+// It also forgets the results of searches, and the crowds that have ended. It changes neither files nor the histories of synced folders.
 func (l *Library) ClearActivity() error {
 	return callIfOpen(l, func() error {
 		l.words.ForgetShown()
+		l.server.ForgetCrowds()
 		return errors.Join(l.activity.Clear(), l.offers.EraseEndedTexts())
 	})
 }
@@ -120,15 +121,28 @@ func (l *Library) recordActivity(a Activity) {
 	l.activity.Put(a)
 }
 
-// recordUpload implements serve.Config.Uploaded. It leaves out encrypted data and replicas.
+// recordUpload implements serve.Config.Uploaded.
 func (l *Library) recordUpload(to peer.ID, s report.Share, bytes, fromOthers int64) {
-	if strings.HasPrefix(s.Path, filepath.Join(l.dir, "sealed")) || (l.cfg.IsPinnedWith != nil && l.cfg.IsPinnedWith(to, s.ID)) {
+	a := activity.DescribeUpload(to, "", s, bytes)
+	a.FromOthers = fromOthers
+	l.addUploadRow(a, s)
+}
+
+// recordEndOfUpload implements serve.Config.DownloadEnded.
+func (l *Library) recordEndOfUpload(to peer.ID, s report.Share, hasAll bool) {
+	l.addUploadRow(activity.DescribeEndOfUpload(to, s, hasAll), s)
+}
+
+func (l *Library) addUploadRow(a Activity, s report.Share) {
+	if l.isSealedData(s.Path) || (l.cfg.IsPinnedWith != nil && l.cfg.IsPinnedWith(a.Peer, s.ID)) {
 		return
 	}
-	a := activity.DescribeUpload(to, "", s, bytes)
-	a.Alias = l.findNeighborAlias(to)
-	a.FromOthers = fromOthers
+	a.Alias = l.findNeighborAlias(a.Peer)
 	l.activity.Add(a)
+}
+
+func (l *Library) isSealedData(path string) bool {
+	return strings.HasPrefix(path, filepath.Join(l.dir, "sealed"))
 }
 
 func (l *Library) findNeighborAlias(p peer.ID) string {

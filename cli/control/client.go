@@ -88,6 +88,11 @@ func (c *Client) Transfers(ctx context.Context) iter.Seq2[jobs.Transfer, error] 
 	return api.List[jobs.Transfer](ctx, c.Client, jobs.PathTransfers)
 }
 
+// Crowds lists the devices that download each share.
+func (c *Client) Crowds(ctx context.Context) iter.Seq2[share.Crowd, error] {
+	return api.List[share.Crowd](ctx, c.Client, jobs.PathCrowds)
+}
+
 // Activity lists the newest rows of the activity list, the newest first. A limit of 0 lists all.
 func (c *Client) Activity(ctx context.Context, limit int) iter.Seq2[share.Activity, error] {
 	return api.List[share.Activity](ctx, c.Client, jobs.PathActivity+"?limit="+strconv.Itoa(limit))

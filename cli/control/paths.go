@@ -50,7 +50,7 @@ const (
 // eventKinds has one value of each event type that an answer may contain before its last event. The types
 // that package api knows are left out.
 var eventKinds = []api.Event{
-	new(AddOutcome), new(Verified), new(Found), new(Staying), new(Emptied), new(FoldersChanged), new(Uploads), new(Changed), new(StateChanged),
+	new(AddOutcome), new(Verified), new(Found), new(Staying), new(Emptied), new(FoldersChanged), new(Uploads), new(Crowds), new(Changed), new(StateChanged),
 	new(ReachQuestionsNow),
 	new(groups.Drained), new(groups.Copied), new(groups.Sealed),
 	new(links.ServingLink), new(offers.Offered), new(offers.Opened), new(offers.Reach), new(offers.WrongCode), new(offers.Taking), new(offers.Delivered), new(offers.Declined),

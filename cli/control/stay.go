@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"net/http"
+	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -55,6 +56,11 @@ type Uploads struct {
 	Running []PeerUpload `json:"running,omitempty"` // uploads in progress, the largest first
 }
 
+// Crowds reports that the devices which download the shares have changed, or have come further.
+type Crowds struct {
+	Crowds []share.Crowd `json:"crowds,omitempty"` // all, as from GET /crowds
+}
+
 // PeerUpload is the traffic to one peer.
 type PeerUpload struct {
 	Peer     peer.ID    `json:"peer"`
@@ -80,6 +86,7 @@ func (*Staying) Event() string        { return "staying" }
 func (*Emptied) Event() string        { return "emptied" }
 func (*FoldersChanged) Event() string { return "folders" }
 func (*Uploads) Event() string        { return "uploads" }
+func (*Crowds) Event() string         { return "crowds" }
 func (*StayEnded) Event() string      { return "stay_ended" }
 
 const (
@@ -214,7 +221,7 @@ func (s *Server) streamStayEvents(ctx context.Context, req StayRequest, out *api
 	defer wg.Wait()
 	if req.Reports { // before the first event, so that the client misses nothing
 		changes := library.Changes(ctx)
-		reporters := []func(){s.newUploadsReporter(out), s.newReachReporter(req.Command, out), s.newEmptiedReporter(out)}
+		reporters := []func(){s.newUploadsReporter(out), s.newCrowdsReporter(out), s.newReachReporter(req.Command, out), s.newEmptiedReporter(out)}
 		wg.Go(func() {
 			for change := range changes {
 				out.Send(NewChanged(change))
@@ -305,6 +312,25 @@ func (s *Server) newUploadsReporter(out *api.Stream) func() {
 			out.Send(&Uploads{Ended: s.describeUploads(ended), Running: s.describeUploads(running)})
 		}
 		wasRunning = len(running) > 0
+	}
+}
+
+// newCrowdsReporter returns a function that sends the event Crowds if it has changed since its last call.
+func (s *Server) newCrowdsReporter(out *api.Stream) func() {
+	list := func() []share.Crowd {
+		crowds, _ := s.cfg.Library.Crowds() // as in newUploadsReporter
+		for i := range crowds {
+			crowds[i].Downloaders = nil // their order is random
+		}
+		return crowds
+	}
+
+	last := list()
+	return func() {
+		if now := list(); !reflect.DeepEqual(now, last) {
+			last = now
+			out.Send(&Crowds{now})
+		}
 	}
 }
 

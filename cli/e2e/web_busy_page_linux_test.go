@@ -69,7 +69,8 @@ func TestBusyFirstPage(t *testing.T) {
 
 	w.openByKeyboard()
 	ann.press("Sharing")
-	ann.at("Media").sees("One or more of its files were uploaded to {}")
+	ann.at("Media").sees("1 of 1 has it")
+	ann.at("Media").sees("To {}, which reports that it has all of it")
 	w.b.CheckNoProblems()
 	w.openMovedFile(t)
 	w.receiveWebAddress(t)

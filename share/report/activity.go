@@ -83,8 +83,8 @@ type ActivityOutcome string
 
 const (
 	OutcomeDone        ActivityOutcome = "done"        // everything was saved here, or the receiver has confirmed that it has everything
-	OutcomeUnconfirmed ActivityOutcome = "unconfirmed" // an upload that is not known to be partial; downloaders do not report what has arrived
-	OutcomePartial     ActivityOutcome = "partial"     // some files are missing, or an upload has fewer bytes than its share
+	OutcomeUnconfirmed ActivityOutcome = "unconfirmed" // an upload whose receiver has not reported what has arrived
+	OutcomePartial     ActivityOutcome = "partial"     // some files are missing, or the receiver of an upload has only a part
 	OutcomeFailed      ActivityOutcome = "failed"
 	OutcomeStopped     ActivityOutcome = "stopped" // paused or cancelled, or this peer has stopped
 	OutcomeDeclined    ActivityOutcome = "declined"

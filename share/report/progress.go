@@ -118,6 +118,14 @@ func (m *Meter) Still() time.Duration {
 	return 0
 }
 
+// CountBytes returns the bytes of the present phase.
+//
+// It is for p2pshare itself, and may change.
+func (m *Meter) CountBytes() (done, total int64) {
+	m.Exclusive(func() { done, total = m.current.Done, m.current.Total })
+	return done, total
+}
+
 // Waiting starts or ends PhaseWaiting, in which a download waits for sources that went offline.
 func (m *Meter) Waiting(yes bool) {
 	before, after := PhaseFetching, PhaseWaiting

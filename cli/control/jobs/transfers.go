@@ -149,6 +149,9 @@ type Transfer struct {
 
 	Yielding bool `json:"yielding,omitempty"` // true: the transfer has slowed down for other traffic on the line
 
+	// for an upload: all devices that download the same share; left out: none of them reports its progress
+	Crowd *share.Crowd `json:"crowd,omitempty"`
+
 	// why the download waits for its next attempt, such as a full disk; left out: it does not wait, or for a source
 	Obstacle *fault.Error `json:"obstacle,omitempty"`
 
@@ -361,6 +364,16 @@ func (s *Server) runDetachedTransfer(ctx context.Context, t *transfer, o share.G
 // listTransfers answers GET /transfers with the downloads, in the order in which they were started, and then
 // the uploads.
 func (s *Server) listTransfers(*http.Request) ([]*Transfer, error) {
+	lines, err := s.listDownloadsAndUploads()
+	if err != nil {
+		return lines, err
+	}
+	crowds, err := s.cfg.Library.Crowds()
+	addCrowds(lines, crowds)
+	return lines, err
+}
+
+func (s *Server) listDownloadsAndUploads() ([]*Transfer, error) {
 	lines := s.transfers.describeAll()
 	uploads, err := s.cfg.Library.Uploads()
 	for _, u := range uploads {
@@ -409,14 +422,16 @@ const movingMax = 256
 
 // Moving is the event "transfers". It has all transfers, or the most important ones if there are too many.
 type Moving struct {
-	Transfers []*Transfer `json:"transfers"`
-	More      int         `json:"more,omitempty"` // number of transfers that are not listed
+	Transfers []*Transfer   `json:"transfers"`
+	More      int           `json:"more,omitempty"`   // number of transfers that are not listed
+	Crowds    []share.Crowd `json:"crowds,omitempty"` // as from GET /crowds
 }
 
 // Moving returns the event "transfers".
 func (s *Server) Moving() any {
-	all, _ := s.listTransfers(nil) // ignore an error, because the next event will have the uploads
-	m := &Moving{Transfers: all}
+	all, _ := s.listDownloadsAndUploads() // ignore errors, because the next event will have the uploads
+	crowds, _ := s.cfg.Library.Crowds()
+	m := &Moving{Transfers: all, Crowds: crowds}
 	if n := len(m.Transfers); n > movingMax {
 		slices.SortStableFunc(m.Transfers, func(a, b *Transfer) int { return a.sortRank() - b.sortRank() })
 		m.Transfers = m.Transfers[:movingMax]
@@ -439,6 +454,7 @@ func (t *Transfer) sortRank() int {
 const (
 	PathTransfers = "/api/v1/transfers"
 	PathReceive   = "/api/v1/receive"
+	PathCrowds    = "/api/v1/crowds"
 	PathActivity  = "/api/v1/activity"
 )
 
@@ -491,6 +507,7 @@ func (s *Server) Routes(ctx context.Context, g *errgroup.Group) []api.Route {
 		api.On("POST", PathTransfers+"/{op}", api.Answers(func(r *http.Request, req TransferRequest) (api.Event, error) {
 			return s.changeTransfer(ctx, g, r.PathValue("op"), req)
 		})),
+		api.On("GET", PathCrowds, api.Lists(s.listCrowds)).Listing("crowds", ""),
 		api.On("GET", PathActivity, api.Lists(s.listActivity)).Listing("activity", ""),
 		api.On("DELETE", PathActivity, api.Answers(s.clearActivity)),
 		api.On("POST", PathActivity+"/remove", api.Answers(s.removeActivity)),

@@ -110,10 +110,16 @@ func formatAmount(a share.Activity) string {
 		return formatChanges(a.Changes)
 	case a.FromOthers > 0 && a.Bytes == 0:
 		return "none of its " + Size(a.Size)
+	case a.Action == share.ActivityUpload && a.Outcome == share.OutcomeDone:
+		return Size(a.Bytes)
+	case a.Action == share.ActivityUpload && a.Outcome == share.OutcomePartial && a.Bytes >= a.Size: // some bytes were sent twice
+		return "a part, " + Size(a.Bytes) + " sent"
 	case a.Action == share.ActivityUpload && a.Outcome == share.OutcomePartial:
 		return "a part, " + Size(a.Bytes) + " of " + Size(a.Size)
 	case a.Action == share.ActivityUpload && len(a.Items) > 0 && a.Items[0].Kind == share.KindDir: // one file may have been sent many times
 		return "one or more of its files, " + Size(a.Bytes) + " sent"
+	case a.Action == share.ActivityUpload && a.Bytes < a.Size:
+		return Size(a.Bytes) + " of " + Size(a.Size)
 	case a.Action == share.ActivityUpload:
 		return Size(a.Bytes)
 	case a.Size > 0:
@@ -169,6 +175,8 @@ func formatOtherSide(a share.Activity) string {
 		return "on " + who
 	case a.Action == share.ActivitySend && a.Outcome != share.OutcomeDone && a.Outcome != share.OutcomePartial:
 		return "offered to " + who
+	case a.Action == share.ActivityUpload && a.Outcome == share.OutcomeDone:
+		return "to " + who + ", which reports that it has all of it"
 	case a.Action == share.ActivitySend || a.Action == share.ActivityUpload:
 		return "to " + who + FromOthers(a.FromOthers)
 	}

@@ -3,6 +3,7 @@ package sharing
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,6 +25,9 @@ type servingPrinter struct {
 	devices  human.Devices
 	reach    share.LinkReach // as it was printed; empty: changes are not printed
 	shared   map[string]bool // the paths that the command has added, until they are removed
+
+	sending string        // the line about the running uploads; empty: there is none
+	crowds  []share.Crowd // of the last event
 }
 
 // expiryNoticeMax is how long add waits for the peer to report that its shares have expired.
@@ -78,6 +82,8 @@ func (p *servingPrinter) printEvent(e api.Event) (hasLastExpired bool) {
 		if !p.con.JSON && !p.con.Quiet {
 			p.printUploads(e)
 		}
+	case *control.Crowds:
+		p.printCrowds(e)
 	}
 	return false
 }
@@ -104,22 +110,82 @@ func (p *servingPrinter) printUploads(e *control.Uploads) {
 		p.progress.EraseBar()
 		p.con.PrintOnStderr("sent     %s%s", p.describeUpload(u), human.FromOthers(u.FromOthers))
 	}
-	if p.progress.Width == nil {
-		return
+	p.sending = p.describeRunning(e.Running)
+	p.drawStatus()
+}
+
+func (p *servingPrinter) describeRunning(running []control.PeerUpload) string {
+	if len(running) == 0 {
+		return ""
 	}
-	if len(e.Running) == 0 {
-		p.progress.EraseBar()
-		return
-	}
-	largest := e.Running[0]
+
+	largest := running[0]
 	line := "sending  " + p.describeUpload(largest)
-	if len(e.Running) > 1 {
-		line = fmt.Sprintf("sending to %s: %s", human.Plural(len(e.Running), "device"), p.describeUpload(largest))
+	if len(running) > 1 {
+		line = fmt.Sprintf("sending to %s: %s", human.Plural(len(running), "device"), p.describeUpload(largest))
 	}
 	if largest.Rate > 0 {
 		line += ", " + human.Size(largest.Rate) + "/s"
 	}
-	p.progress.DrawBar(human.Clip(line, p.progress.Width()-1))
+	return line
+}
+
+// printCrowds leaves a line on the screen when the last download of a share has ended. Without a terminal, it also prints when the
+// user can leave, and when that no longer holds.
+func (p *servingPrinter) printCrowds(e *control.Crowds) {
+	earlier := p.crowds
+	p.crowds = e.Crowds
+	if p.con.Quiet {
+		return
+	}
+
+	for _, c := range e.Crowds {
+		var was share.Crowd
+		if i := slices.IndexFunc(earlier, func(old share.Crowd) bool { return old.Path == c.Path && old.ID == c.ID }); i >= 0 {
+			was = earlier[i]
+		}
+		hasNewCounts := c.Devices != was.Devices || c.Have != was.Have || c.Downloading != was.Downloading
+		hasNewAdvice := c.CanLeave != was.CanLeave
+		hasEnded := hasNewCounts && c.Downloading == 0
+
+		switch {
+		case p.con.JSON && (hasNewCounts || hasNewAdvice):
+			p.con.EmitJSON(struct {
+				Event string `json:"event"`
+				share.Crowd
+			}{"crowd", c})
+		case !p.con.JSON && (hasEnded || (hasNewAdvice && p.progress.Width == nil)):
+			p.progress.EraseBar()
+			p.con.PrintOnStderr("%s", human.Crowd(c))
+		}
+	}
+
+	if !p.con.JSON {
+		p.drawStatus()
+	}
+}
+
+// drawStatus shows a crowd of several devices in place of the uploads. Of several crowds, one that needs this device comes first.
+func (p *servingPrinter) drawStatus() {
+	if p.progress.Width == nil {
+		return
+	}
+
+	line := p.sending
+	width := p.progress.Width() - 1
+	running := slices.DeleteFunc(slices.Clone(p.crowds), func(c share.Crowd) bool { return c.Downloading == 0 })
+	if len(running) > 0 {
+		shown := running[max(0, slices.IndexFunc(running, func(c share.Crowd) bool { return !c.CanLeave }))]
+		if shown.Devices > 1 {
+			line = human.FitCrowd(shown, width)
+		}
+	}
+
+	if line == "" {
+		p.progress.EraseBar()
+		return
+	}
+	p.progress.DrawBar(human.Clip(line, width))
 }
 
 func (p *servingPrinter) describeUpload(u control.PeerUpload) string {

@@ -242,8 +242,11 @@ func runGet(con *console.Console, cmd *cobra.Command, what string, f getFlags) (
 			})
 		}
 		return connect.Run(ctx, con, s, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
-			_, err := download(ctx, use)
-			return err
+			if _, err := download(ctx, use); err != nil {
+				return err
+			}
+			stayForSwarm(ctx, con, use)
+			return nil
 		})
 	}
 
@@ -388,7 +391,7 @@ func newDownloadAttempt(con *console.Console, s *config.Settings, req jobs.GetRe
 			return false, err
 		}
 
-		printDownload(con, s, req, got, use.Hello().ServesShares())
+		printDownload(con, s, req, got, use)
 		if got.ProblemCount > 0 {
 			con.ReportPartial(share.Escape(got.Path), got.Unsaved(), adviseOnUnsaved(got.Problems), s.PartialOK)
 		}
@@ -424,8 +427,11 @@ func getInBackground(ctx context.Context, con *console.Console, s *config.Settin
 	})
 }
 
+const unsharedLine = "unshared  others can't download it from you"
+
 // printDownload prints the result of a download, and whether others can now download it from this peer.
-func printDownload(con *console.Console, s *config.Settings, req jobs.GetRequest, d *api.Done, peerServes bool) {
+func printDownload(con *console.Console, s *config.Settings, req jobs.GetRequest, d *api.Done, use *connect.Session) {
+	peerServes := use.Hello().ServesShares()
 	con.PrintSaved(d, req.Stream)
 	isExact := d.ProblemCount == 0 && d.Edited.Count == 0 // otherwise the directory has another ID, and is not re-shared
 	if req.Stream || con.JSON || !isExact {
@@ -453,8 +459,8 @@ func printDownload(con *console.Console, s *config.Settings, req jobs.GetRequest
 	case d.Shared != nil:
 		con.PrintInfo("shared    with %s", describePassingOn(s, req, d))
 	case con.IsBrief(): // people expect that a download is not shared
-	case isSurelyUnshared:
-		con.PrintInfo("unshared  others can't download it from you")
+	case isSurelyUnshared && !mayStay(use):
+		con.PrintInfo(unsharedLine)
 	}
 }
 

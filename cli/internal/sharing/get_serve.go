@@ -35,6 +35,36 @@ func (f *getFlags) parseServeFlag(cmd *cobra.Command) (time.Duration, error) {
 	return idle, nil
 }
 
+// mayStay reports whether the peer of this command still seeds its finished download.
+func mayStay(use *connect.Session) bool { return use.Own != nil && use.Own.Library.MayStay() }
+
+// stayForSwarm keeps the peer of this command running while other devices need its finished download. The download has succeeded, so
+// neither Ctrl-C nor --timeout is an error.
+func stayForSwarm(ctx context.Context, con *console.Console, use *connect.Session) {
+	if !mayStay(use) {
+		return
+	}
+	note := con.PrintNote
+	if con.JSON { // scripts take the last event for the result
+		note = con.PrintOnStderr
+	}
+
+	con.Out.Flush()
+	hasStayed := false
+	wasCutShort := use.Own.Library.StayForSwarms(ctx, func(until time.Time) {
+		hasStayed = true
+		note("staying for up to %s, because the sharer does not answer, and others still download from this device; Ctrl-C ends that",
+			human.Span(time.Until(until).Round(time.Second).Seconds()))
+	})
+	if hasStayed && wasCutShort {
+		note("that time is over, although others still download; p2pshare add shares this copy with them")
+	}
+
+	if !con.JSON && !con.IsBrief() {
+		con.PrintInfo(unsharedLine)
+	}
+}
+
 // downloadAndPassOn runs download, and then serves its result until no peer has requested data for the time idle. A daemon
 // shares the download anyway, so the command then returns at once. download reports whether there is something to serve.
 func downloadAndPassOn(ctx context.Context, con *console.Console, s *config.Settings, command string, idle time.Duration, download func(context.Context, *connect.Session) (bool, error)) error {

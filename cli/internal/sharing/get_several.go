@@ -83,9 +83,10 @@ func getEach(con *console.Console, cmd *cobra.Command, all []string, f getFlags,
 	f.output = ""
 	f.isOneOfMany = true
 	defer con.SumUpVerified()()
-	for _, what := range all {
+	for i, what := range all {
 		err := runGet(con, cmd, what, f)
-		if cmd.Context().Err() != nil {
+		isAllDone := err == nil && i == len(all)-1
+		if cmd.Context().Err() != nil && !isAllDone {
 			return failed, cmd.Context().Err()
 		}
 		if err == nil {

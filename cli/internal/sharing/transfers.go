@@ -26,7 +26,7 @@ func TransfersCommand(con *console.Console) *cobra.Command {
 		Use:   "transfers",
 		Short: "List current and past transfers; pause, resume and cancel",
 		Long: `It lists what was last sent, received, uploaded and synced, also without a
-daemon, and then the running transfers.
+daemon, then the running transfers, and who has each share.
 
 With --json it lists only the running ones, unless you add --history. A download
 is paused and resumed by its ID, and its partial file is kept. Background
@@ -90,11 +90,31 @@ func printRecentAndRunning(ctx context.Context, con *console.Console, use *conne
 		noteIfEmpty = ""
 		gap = "\n"
 	}
-	return console.PrintListing(con, use.Transfers(ctx), noteIfEmpty, human.TransferColumns(), func(t jobs.Transfer) (string, []string) {
+	err = console.PrintListing(con, use.Transfers(ctx), noteIfEmpty, human.TransferColumns(), func(t jobs.Transfer) (string, []string) {
 		con.Out.WriteString(gap)
 		gap = ""
 		return devices.Transfer(t), devices.TransferRow(t)
 	})
+	if err != nil {
+		return err
+	}
+	return printCrowds(ctx, con, use)
+}
+
+// printCrowds prints nothing for a daemon of an earlier release.
+func printCrowds(ctx context.Context, con *console.Console, use *connect.Session) error {
+	gap := "\n"
+	for c, err := range use.Crowds(ctx) {
+		if errors.Is(err, api.ErrNotOffered) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		fmt.Fprintln(con.Out, gap+human.Crowd(c))
+		gap = ""
+	}
+	return nil
 }
 
 func printAllActivity(ctx context.Context, con *console.Console, use *connect.Session) error {

@@ -143,6 +143,7 @@ export function describeAddress({ browser, peer }) {
 /** @type {(row: Row) => string} */
 export function describeResult(row) {
   const who = row.others ? t.andMore(nameOtherSide(row), row.others) : nameOtherSide(row)
+  if (row.action === 'upload' && row.outcome === 'done') return t.reportsAll(who)
   if (row.from_others) return t.reportsFromOthers(who, size(row.from_others))
   if (row.outcome === 'unconfirmed' && row.items?.[0].kind === 'dir') return t.filesUploadedTo(who) // perhaps one file many times
   if (row.action === 'upload') return (row.outcome === 'partial' ? t.partlyUploadedTo : t.uploadedTo)(who)
@@ -161,6 +162,6 @@ export function describeResult(row) {
 /** @type {(row: Row) => string} The bytes of an upload can exceed the size, because a player reads parts twice. */
 export function describeAmount({ action, outcome, bytes = 0, size: total, picked }) {
   if (picked) return t.ofTotal(size(picked.size), size(total))
-  if (action === 'upload' && outcome === 'partial') return t.ofTotal(size(bytes), size(total))
+  if (action === 'upload' && outcome !== 'done' && bytes < total) return t.ofTotal(size(bytes), size(total))
   return total ? size(total) : ''
 }

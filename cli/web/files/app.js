@@ -5,6 +5,7 @@ import * as uploads from './activity-uploads.js'
 import * as answers from './answers.js'
 import { one } from './api.js'
 import * as asked from './asked.js'
+import * as crowds from './crowds.js'
 import { clearNeighbors, expectNeighbors, updateNeighbor } from './devices.js'
 import { $, alarm, setText, soon } from './dom.js'
 import * as doors from './doors.js'
@@ -41,6 +42,7 @@ async function start() {
   for (const part of [send, receive, inView, nearby, find, activity, asked, inbox, sharing, shares, links, syncing, groups, people, names, settings, answers, status, files]) part.start()
   links.onChange(shares.redraw)
   uploads.onChange(shares.redraw)
+  crowds.onChange(shares.redraw)
   names.onChange(drawPeople)
   places.onChange(questions.draw)
   transfers.onSearch(find.searchFor)
@@ -118,6 +120,7 @@ function listen() {
     },
     transfers(now) {
       transfers.update(now)
+      crowds.update(now)
       offers.moving(now)
       inbox.moving(now)
     },

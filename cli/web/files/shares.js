@@ -4,6 +4,7 @@ import { describeUploads } from './activity-uploads.js'
 import { all as collect, remove } from './api.js'
 import { describeAudience, makeAudience } from './audience.js'
 import { browse } from './browse.js'
+import { describeEnded } from './crowds.js'
 import { $, alarm, ask, button, h, keyed, pages, setChildren, setText, show, showFilter, soon, tell } from './dom.js'
 import { elsewhere, opener, revealer, setTarget } from './here.js'
 import { t } from './lang.js'
@@ -110,7 +111,8 @@ function makeRow(share) {
       save.href = link.href + (share.kind === 'dir' ? '&format=zip' : '')
       setChildren(main, ...gone ? [locate] : [share.state === 'modified' && anew, give, link, elsewhere && link.textContent !== save.textContent && save, access])
       setChildren(others, !gone && reveal, share.problem_count && leftOut, reachable && shut, stop)
-      keyed(uploads, describeUploads(share.path), line => line, line => ({ element: h('p', { class: 'meta' }, line) }))
+      const lines = [...describeEnded(share.path), ...describeUploads(share.path)]
+      keyed(uploads, lines, line => line, line => ({ element: h('p', { class: 'meta' }, line) }))
       if (uploads.hasChildNodes()) element.append(uploads) // a long list has few rows with uploads
       watched.hidden = !watch || gone
       setText(watched, !watch ? '' : watch.problem ? t.notUpToDate : t.upToDate)

@@ -112,7 +112,7 @@ func (fo *Follower) updateOrGiveWay(ctx context.Context, f *catalog.Followed, ra
 		k.slow = fo.linkSlowDownloads(ctx, slow, *f)
 	}
 	got, err = d.Run(ctx, k)
-	if err == nil && k.isUnfinished {
+	if err == nil && k.IsUnfinished {
 		return got, errUnfinished
 	}
 	if isNew && fo.Updated != nil {
@@ -183,13 +183,12 @@ type followKind struct {
 	onlyTakesRights bool
 
 	// Set by SaveDir.
-	isUnfinished bool              // see errUnfinished
-	isAmongOwn   bool              // the copy is private, and the directory has files of the user
-	content      resolve.Candidate // the publisher's version
-	share        catalog.Record    // the share of the directory before the update; its key is 0 if there is none
-	system       disk.System       // rules for file names in root
-	saved, now   Version           // the version that was saved last, which may be empty, and the publisher's
-	applied      *listing.File     // the attributes whose modes were applied last; nil: unknown
+	isAmongOwn bool              // the copy is private, and the directory has files of the user
+	content    resolve.Candidate // the publisher's version
+	share      catalog.Record    // the share of the directory before the update; its key is 0 if there is none
+	system     disk.System       // rules for file names in root
+	saved, now Version           // the version that was saved last, which may be empty, and the publisher's
+	applied    *listing.File     // the attributes whose modes were applied last; nil: unknown
 }
 
 // SaveFile is called only if the publisher has just replaced the directory by a file.
@@ -260,7 +259,7 @@ func (k *followKind) SaveDir(ctx context.Context, c resolve.Candidate, list *lis
 		return err
 	}
 	if u.isUnfinished {
-		k.isUnfinished = true
+		k.IsUnfinished = true
 		return nil
 	}
 	if f.Version != c.ID {

@@ -9,7 +9,8 @@
 //	sealedKind  sealed.go   encrypted content; it wraps one of the other kinds
 //
 // Package follow adds a kind that updates a followed directory. target.go decides where a download is saved,
-// folder.go and ownshares.go what it may change there, and reshare.go who may download it from this peer.
+// folder.go and ownshares.go what it may change there, and reshare.go who may download it from this peer. progress.go
+// reports to the sources, and stay.go keeps a finished download seeding while its swarm needs it.
 package download
 
 import (
@@ -38,6 +39,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/store/trust"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -69,6 +71,7 @@ type Downloader struct {
 
 	Done, Failed atomic.Int64 // numbers of downloads that have ended
 	queue        Queue
+	stays        stays
 }
 
 // Kind has the steps in which downloads differ, in the order in which they run.
@@ -107,11 +110,15 @@ type Download struct {
 	Folder     string // see fetch.Seeding.Folder
 	IsUnserved bool   // the user has stopped sharing the directory
 
-	what    names.What
-	options Options
-	sources *fetch.SourceSet // the sources
-	request *resolve.Request // finds the requested content and its sources
-	seeding *fetch.Seeding   // of the latest job; serves the saved files until they are in the catalog
+	IsUnfinished bool // set by such a Kind if it leaves some files to a later download
+
+	what      names.What
+	options   Options
+	sources   *fetch.SourceSet  // the sources
+	request   *resolve.Request  // finds the requested content and its sources
+	seeding   *fetch.Seeding    // of the latest job; serves the saved files until they are in the catalog
+	share     wire.ShareRef     // what the download names to its sources; zero before it has found its content
+	candidate resolve.Candidate // that content
 
 	renamedNote   string // for the user, if the download succeeds: it has another name than its content
 	outdatedShare string // path of a share of the user whose files the download changes, and which is not watched
@@ -191,7 +198,7 @@ func (d *Download) Run(whole context.Context, kind Kind) (Got, error) {
 	ticking.Go(func() { d.Meter.TickUntil(ctx) })
 
 	got, err := d.findAndDownload(ctx)
-	d.seeding.End()
+	d.endReportsAndSeeding(got, err, time.Since(start))
 	if err == nil {
 		d.noteAfterSuccess(ctx, got)
 	}
@@ -292,8 +299,13 @@ func (d *Download) downloadContent(ctx context.Context, c resolve.Candidate) (go
 	if d.options.Resolved != nil {
 		d.options.Resolved(c.Name, c.ID)
 	}
+	d.share = d.nameShare(c)
+	d.candidate = c
 	if d.willSeed() {
-		d.sources.JoinSwarm(ctx, d.nameShare(c))
+		d.sources.JoinSwarm(ctx, d.share)
+	}
+	if !d.isDirect && !d.share.IsPin {
+		d.beginReports(ctx)
 	}
 
 	return d.Kind.SaveContent(ctx, c)

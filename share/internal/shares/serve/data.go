@@ -103,7 +103,7 @@ func (s *Server) ServeData(ctx context.Context, stream node.Stream) error {
 	d.sent.Store(new(time.Now()))
 	defer d.releaseBuffer()
 	defer d.closeContent()
-	defer d.reportTallies()
+	defer d.endTallies()
 
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {

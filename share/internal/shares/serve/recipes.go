@@ -86,7 +86,7 @@ func (s *Server) serveRecipes(ctx context.Context, stream node.Stream) error {
 	from := s.Access.Asker(stream.Peer(), stream.Via())
 	d := &dataServer{server: s, stream: stream, from: from, allow: s.Access.MayDownload(from)}
 	defer d.closeContent()
-	defer d.reportTallies()
+	defer d.endTallies()
 	in := bufio.NewReader(stream)
 	buf := make([]byte, wire.RecipeRequestMax)
 	for {

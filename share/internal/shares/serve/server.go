@@ -5,6 +5,7 @@
 // It does not decide which peers may download a share: package access does. Begin with Server.Handle. data.go
 // reads and writes a data stream, and content.go answers one request. recipes.go answers peers that have an old version
 // of a file, thumbnail.go those that only look at a picture, and swarm.go those that download a share at the same time.
+// progress.go reads their reports, and crowds.go sums these up for each share.
 package serve
 
 import (
@@ -26,6 +27,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/shares/local"
 	"github.com/p2pshare/p2pshare/share/internal/store/access"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/store/listing"
 	"github.com/p2pshare/p2pshare/share/internal/store/replicas"
 	"github.com/p2pshare/p2pshare/share/internal/store/trust"
 	"github.com/p2pshare/p2pshare/share/internal/system/thumbnail"
@@ -40,6 +42,7 @@ type Config struct {
 	Node      *node.Node
 	Catalog   *catalog.Catalog
 	Files     *local.Files
+	Listings  *listing.Dir
 	Access    *access.Rules
 	Book      *trust.Book
 	Publisher *publish.Publisher
@@ -56,6 +59,10 @@ type Config struct {
 	// Uploaded, if set, is called at the end of a stream, for each share of whose files the stream has sent bytes.
 	// At the end of a swarm's stream, it gets the bytes that the peer reports to have got from other peers.
 	Uploaded func(to peer.ID, s report.Share, bytes, fromOthers int64)
+	// DownloadEnded, if set, is called when a peer reports the end of a download for which this one has sent something.
+	DownloadEnded func(by peer.ID, s report.Share, hasAll bool)
+	// StaysFor reports whether a finished download of this share stays for a swarm that the peer belongs to.
+	StaysFor func(wire.ShareRef, peer.ID) bool
 	Log      *slog.Logger
 }
 
@@ -71,6 +78,7 @@ type Server struct {
 	scans    *fairThrottle // runs the searches inside directories one at a time
 	asking   recentAskers
 	swarms   swarms
+	crowds   crowds
 	recipes  recipeCache
 	decoding thumbnail.Budget     // for the thumbnails that other peers request
 	gate     atomic.Pointer[Gate] // nil, except in tests
@@ -124,6 +132,7 @@ func (s *Server) Handle() {
 	s.Node.Handle(wire.MetaProtocol, node.HandlerConfig{PerPeer: MetaStreamsMax, Busy: answerMetaBusy}, s.serveMeta)
 	s.Node.HandleBulk(wire.DataProtocol, node.HandlerConfig{PerPeer: DataStreamsMax, Busy: answerDataBusy}, node.HandlerConfig{PerPeer: BulkConnsMax, Sure: bulkConnsSure, Total: bulkConnsInAll}, s.ServeData)
 	s.Node.Handle(wire.SwarmProtocol, node.HandlerConfig{PerPeer: DataStreamsMax}, s.serveSwarm)
+	s.Node.Handle(wire.ProgressProtocol, node.HandlerConfig{PerPeer: DataStreamsMax}, s.serveProgress)
 	refuse := func(context.Context, network.Stream) error { return report.ErrRefused }
 	s.Node.Handle(wire.PassedOnProtocol, node.HandlerConfig{}, refuse)
 	if !s.NoYielding {

@@ -14,6 +14,8 @@ type swarmTally struct {
 	peer   peer.ID
 	share  report.Share
 	bytes  int64
+
+	endServing func() // see crowds.beginServing
 }
 
 // beginSwarmTally keeps the upload to a peer running until the caller calls end. It returns nil for pins and synced folders,
@@ -24,7 +26,7 @@ func (s *Server) beginSwarmTally(share wire.ShareRef, from access.Asker) *swarmT
 		return nil
 	}
 	s.uploads.beginStream(from.ID, from.Via)
-	return &swarmTally{server: s, peer: from.ID, share: r.Share}
+	return &swarmTally{server: s, peer: from.ID, share: r.Share, endServing: s.crowds.beginServing(r.Share, from.ID)}
 }
 
 // countFromHolders counts further bytes, up to the size of the share.
@@ -49,4 +51,5 @@ func (t *swarmTally) end() {
 		t.server.Uploaded(t.peer, t.share, 0, t.bytes)
 	}
 	t.server.uploads.endStream(t.peer)
+	t.endServing()
 }

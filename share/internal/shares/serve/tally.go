@@ -15,6 +15,7 @@ type tally struct {
 	share  report.Share
 	queued int64 // bytes that wait for the next write
 	sent   int64
+	end    func() // see crowds.beginServing
 }
 
 // talliesMax is the number of shares at which a stream reports its tallies before its end.
@@ -49,7 +50,7 @@ func (d *dataServer) chooseTally(id content.ID, found catalog.Holders) *tally {
 			return t
 		}
 	}
-	d.tallies = append(d.tallies, &tally{share: chosen.Share})
+	d.tallies = append(d.tallies, &tally{share: chosen.Share, end: d.server.crowds.beginServing(chosen.Share, d.from.ID)})
 	return d.tallies[len(d.tallies)-1]
 }
 
@@ -76,12 +77,21 @@ func (d *dataServer) reportTallies() {
 		if t.sent > 0 {
 			d.server.Uploaded(d.from.ID, t.share, t.sent, 0)
 		}
+		if t != d.tally {
+			t.end()
+		}
 	}
 	d.tallies = nil
 	if d.tally != nil {
 		d.tally.sent = 0
 		d.tallies = []*tally{d.tally}
 	}
+}
+
+// endTallies is called at the end of the stream.
+func (d *dataServer) endTallies() {
+	d.tally = nil
+	d.reportTallies()
 }
 
 // recordListing records that p, which has a stream open, has requested the listing of a directory.

@@ -151,7 +151,7 @@ func mergeLines(lines []line) []line {
 	for i := range lines {
 		next := &lines[i]
 		if old := latest[next.ID]; old != nil {
-			if outlasts(old.Activity, next.Activity) {
+			if !next.Adds && outlasts(old.Activity, next.Activity) {
 				continue
 			}
 			if next.Adds {
@@ -180,11 +180,23 @@ func outlasts(old, next report.Activity) bool {
 	return old.Outcome == report.OutcomeDone
 }
 
+// mergeUploadOutcomes returns a peer's last report about this version of the share, unless it has had all of it before.
+func mergeUploadOutcomes(old, sum report.Activity) report.ActivityOutcome {
+	if sum.Peer == "" {
+		return guessOutcome(sum)
+	}
+	staysTrue := old.Outcome == report.OutcomeDone || sum.Outcome == report.OutcomeUnconfirmed
+	if staysTrue && old.Size == sum.Size {
+		return old.Outcome
+	}
+	return sum.Outcome
+}
+
 func (n *line) addEarlier(old *line) {
 	if n.Action == report.ActivityUpload {
 		n.Bytes += old.Bytes
 		n.FromOthers += old.FromOthers
-		n.Outcome = judgeUpload(n.Bytes, n.Size)
+		n.Outcome = mergeUploadOutcomes(old.Activity, n.Activity)
 		return
 	}
 	n.Count += old.Count

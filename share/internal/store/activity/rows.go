@@ -223,12 +223,23 @@ func DescribeUpload(to peer.ID, browser string, s report.Share, bytes int64) rep
 	a.Browser = browser
 	a.Size = max(0, s.Size)
 	a.Bytes = bytes
-	a.Outcome = judgeUpload(bytes, s.Size)
+	a.Outcome = guessOutcome(a)
 	return a
 }
 
-func judgeUpload(bytes, size int64) report.ActivityOutcome {
-	if bytes < size {
+// DescribeEndOfUpload returns a row for List.Add, for a peer's report that its download has ended.
+func DescribeEndOfUpload(to peer.ID, s report.Share, hasAll bool) report.Activity {
+	a := DescribeUpload(to, "", s, 0)
+	a.Outcome = report.OutcomePartial
+	if hasAll {
+		a.Outcome = report.OutcomeDone
+	}
+	return a
+}
+
+// guessOutcome judges an upload by its bytes. Those say nothing about a peer, which may have the rest from elsewhere.
+func guessOutcome(upload report.Activity) report.ActivityOutcome {
+	if upload.Peer == "" && upload.Bytes < upload.Size {
 		return report.OutcomePartial
 	}
 	return report.OutcomeUnconfirmed
