@@ -118,7 +118,7 @@ func TestSwarmKeepsAFinishedGetUntilCtrlC(t *testing.T) {
 	s.awaitLeave()
 	s.sharer.daemon.End(t, os.Kill)
 
-	stays.command.AwaitLog(t, 0, lab.CommandMax, stayingNote)
+	stays.command.AwaitLine(t, 0, lab.CommandMax, stayingNote)
 	if code := stays.command.End(t, os.Interrupt); code != 0 {
 		t.Errorf("Ctrl-C gives exit code %d:\n%s", code, stays.command.Stderr)
 	}
