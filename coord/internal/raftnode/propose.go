@@ -138,6 +138,7 @@ func (n *Node) startBatchCommit(batch []*proposal) {
 		if full != nil {
 			select {
 			case <-full:
+			case <-n.closing:
 			case <-time.After(min(gatherMax, time.Since(began)/2)):
 			}
 			n.proposals.endBatchWait()

@@ -113,6 +113,7 @@ type Node struct {
 	fencing   chan struct{} // capacity 1: lock held while a barrier is being applied
 	fenceTerm atomic.Uint64 // the last term in which a barrier was applied here
 
+	closing   chan struct{} // closed when Close begins
 	closeOnce sync.Once
 	closeErr  error
 }
@@ -125,6 +126,7 @@ func Open(c Config) (*Node, error) {
 		acks:    newAckCarrier(c.Carrier),
 		fencing: make(chan struct{}, 1),
 		ended:   make(chan error, 1),
+		closing: make(chan struct{}),
 	}
 
 	files := c.Raftlog
@@ -266,7 +268,10 @@ func (n *Node) RunLog(ctx context.Context) error {
 // Close stops Raft and closes the stores. If handOver is true, a leader first transfers its leadership to
 // another voter, which avoids an election.
 func (n *Node) Close(handOver bool) error {
-	n.closeOnce.Do(func() { n.closeErr = n.stopRaftAndCloseLog(handOver) })
+	n.closeOnce.Do(func() {
+		close(n.closing)
+		n.closeErr = n.stopRaftAndCloseLog(handOver)
+	})
 	return n.closeErr
 }
 
