@@ -62,7 +62,22 @@ func (ad *Adder) endRow(row catalog.Record) (done bool, err error) {
 			return false, err
 		}
 	}
-	return ad.End(row, report.StateRemoved)
+	return ad.endWithSuccessors(row)
+}
+
+// endWithSuccessors also removes the record by which a scan has replaced r since it was read.
+func (ad *Adder) endWithSuccessors(r catalog.Record) (done bool, err error) {
+	for {
+		if done, err := ad.End(r, report.StateRemoved); !done || err != nil {
+			return done, err
+		}
+
+		next, isShared, err := ad.Catalog.ByOwner(r.Owner, r.Path)
+		if err != nil || !isShared || next.Key == r.Key {
+			return true, err
+		}
+		r = next
+	}
 }
 
 // EndOwned removes the owner's record of path, if there is one.
