@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// passOnTeamACL lets a directory pass on rights for its owner and for the user 1234, but for nobody else.
+// passOnTeamACL sets a default ACL that gives access only to the owner and the user 1234.
 func passOnTeamACL(t *testing.T, dir string) {
 	const owner, user, group, mask, others = 1, 2, 4, 16, 32
 	type entry struct {

@@ -8,9 +8,13 @@
 //	directKind  direct.go   a file or directory that one peer gives to this one
 //	sealedKind  sealed.go   encrypted content; it wraps one of the other kinds
 //
-// Package follow adds a kind that updates a followed directory. target.go decides where a download is saved,
-// folder.go and ownshares.go what it may change there, and reshare.go who may download it from this peer. progress.go
-// reports to the sources, and stay.go keeps a finished download seeding while its swarm needs it.
+// Package follow adds a kind that updates a followed directory.
+//
+//	target.go                decides where a download is saved
+//	folder.go, ownshares.go  decide what it may change there
+//	reshare.go               decides who may download it from this peer
+//	progress.go              reports its progress to the sources
+//	stay.go                  keeps it seeding after its end, while its swarm needs it
 package download
 
 import (
