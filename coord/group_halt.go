@@ -167,7 +167,7 @@ func (g *Group) logProblems(n *raftnode.Node, w *problemLog, noSpaceForGroupFile
 		w.diskFull = g.c.isDiskFull()
 		w.diskChecked = now
 	}
-	tell(&w.full, noSpaceForGroupFile || w.diskFull, "the disk is full: replicas and the group's log wait for space", "the disk has space again")
+	tell(&w.full, noSpaceForGroupFile || w.diskFull, "the disk is full: copies and the group's log wait for space", "the disk has space again")
 	if !n.Leads() {
 		w.silent = nil
 		return

@@ -142,7 +142,7 @@ func TestSealedPinIsReadByItsReaders(t *testing.T) {
 		if err != nil {
 			t.Fatalf("get taxes: %v", err)
 		}
-		if by := strings.Contains(notes.String(), "sealed in group office by "); by != (p == o.bob) {
+		if by := strings.Contains(notes.String(), "encrypted in group office by "); by != (p == o.bob) {
 			t.Errorf("the note on who has sealed it: %q", notes.String())
 		}
 		if got.ID != pinned.Sealed.ID || got.Shared != nil || !got.Kept {

@@ -58,7 +58,7 @@ func (s *Server) explainMissingPath(ctx context.Context, what share.What, p shar
 		e = e.WithHint("the version of %s has it: p2pshare get %s", formatVersionDate(v.At), fault.QuoteForShell(request))
 	}
 	if v := found.locked; v != nil {
-		e = e.AddHint("a sealed version that this device can't open may have it, such as that of " + formatVersionDate(v.At) + "; " + groups.AdviseRestore(v.At))
+		e = e.AddHint("an encrypted version that this device can't open may have it, such as that of " + formatVersionDate(v.At) + "; " + groups.AdviseRestore(v.At))
 	}
 	if found.unread > 0 {
 		e = e.AddHint(report.Count(found.unread, "version") + " could not be read now, and may have it")

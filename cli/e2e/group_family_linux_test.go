@@ -92,7 +92,7 @@ func TestFolderOutlivesItsLaptopInThreeHomes(t *testing.T) {
 	fresh.typeLine(0, restore)
 	fresh.checkFiles("back", "diary key", sealed)
 	fresh.join(nas, "--role", "reader")
-	fresh.expect(0, "p2pshare get @fam -o all", "2 sealed pins")
+	fresh.expect(0, "p2pshare get @fam -o all", "2 encrypted pins")
 	fresh.checkFiles("all", "papers tool", plain)
 	fresh.typeLine(0, "p2pshare get @fam/papers/letter")
 	fresh.checkFiles(".", "letter", ann.describeFiles("papers", "letter"))

@@ -135,7 +135,7 @@ func (g pageGroup) guardLastCopy(t *testing.T) {
 
 	g.bob.pressAll("Leave…", "Leave")
 	g.bob.sees("Only this computer has a verified copy*")
-	g.bob.seesMatch(`no other member has a proven replica .*film\.mkv`)
+	g.bob.seesMatch(`no other member has a proven copy .*film\.mkv`)
 	g.bob.sees("Leave anyway")
 	g.bob.check("refused")
 	g.bob.stay(t)

@@ -28,7 +28,7 @@ func TestSettingsTakeTheLineOfABootstrapPeer(t *testing.T) {
 	saveLine(line[:len(line)/2])
 	awaitRefusal()
 	saveLine(line)
-	b.Await("the answer", `/^The server has answered. This computer has the key/.test(document.querySelector('#server-state').textContent)`)
+	b.Await("the answer", `/^The bootstrap peer has answered. This computer has the key/.test(document.querySelector('#server-state').textContent)`)
 	b.Await("the address without the key", `/^127.0.0.1:\d+$/.test(document.querySelector('#set-bootstrap').value)`)
 	b.Await("the call for a restart", `document.querySelector('#needs-restart').textContent`)
 	b.Run(`document.querySelector('#restart').click()`)

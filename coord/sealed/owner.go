@@ -22,10 +22,10 @@ type Owner struct {
 }
 
 // ErrNoOwner is returned by Stage if no recovery phrase was set with SetOwner.
-var ErrNoOwner = errors.New("this device has no recovery phrase for sealed files yet")
+var ErrNoOwner = errors.New("this device has no recovery phrase for encrypted files yet")
 
 // ErrOtherOwner is returned by SetOwner if this peer already uses another recovery phrase.
-var ErrOtherOwner = errors.New("this device already uses another recovery phrase for sealed files")
+var ErrOtherOwner = errors.New("this device already uses another recovery phrase for encrypted files")
 
 // OwnerOf returns the Owner for a recovery phrase.
 func OwnerOf(r seal.Recovery) (Owner, error) {

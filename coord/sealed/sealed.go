@@ -133,7 +133,7 @@ func (x *Index) Resolve(ctx context.Context, group string, name share.Name) ([]s
 		case len(all) > 0:
 			return nil, replacedError(name)
 		case err == nil:
-			err = fmt.Errorf("%s was sealed last by another device, and this one can't open that version; its recovery phrase can: %w", share.Escape(string(name)), ErrLocked)
+			err = fmt.Errorf("%s was last encrypted by another device, and this one can't open that version; its recovery phrase can: %w", share.Escape(string(name)), ErrLocked)
 		}
 		return nil, err
 	}
@@ -148,7 +148,7 @@ func (x *Index) Resolve(ctx context.Context, group string, name share.Name) ([]s
 	}
 	all, missing := x.cfg.Coord.Resolve(ctx, group, name)
 	if errors.Is(missing, share.ErrNotFound) && listErr != nil {
-		missing = fmt.Errorf("%w, but this device does not know all of its sealed contents now", missing)
+		missing = fmt.Errorf("%w, but this device does not know all of its encrypted pins now", missing)
 	}
 	return all, missing
 }
@@ -170,7 +170,7 @@ func (x *Index) findOtherOwnersPins(ctx context.Context, group string, pins []sh
 	if len(found) > 0 || err == nil || slices.ContainsFunc(x.selectGroups(group), func(k coord.Known) bool { return k.Follows }) {
 		return found, nil
 	}
-	return nil, fmt.Errorf("%q is not the name of an ordinary pin, and some sealed contents can't be opened now: %w", share.Escape(string(name)), share.ErrNotFound)
+	return nil, fmt.Errorf("%q is not the name of an ordinary pin, and some encrypted pins can't be opened now: %w", share.Escape(string(name)), share.ErrNotFound)
 }
 
 // ByID finds the sealed content whose plain bytes have this content ID. See share.Library.SetSealed.
@@ -398,7 +398,7 @@ func (x *Index) readOrReuseSealedPins(ctx context.Context, k coord.Known) list {
 const headWait = 10 * time.Second
 
 func replacedError(name share.Name) error {
-	return fmt.Errorf("another member has replaced the sealed copies of %s: %w", share.Escape(string(name)), share.ErrRefused)
+	return fmt.Errorf("another member has replaced the encrypted copies of %s: %w", share.Escape(string(name)), share.ErrRefused)
 }
 
 // Open opens the keys of a sealed directory in a group, and describes the plain content. A caller that looks for a
@@ -423,7 +423,7 @@ func (x *Index) Open(ctx context.Context, p share.Indexed) (share.Indexed, error
 	}
 	isForged := !own && key != nil && seal.PinName(*key, h.Kind, h.Name) == main
 	if isForged && isSecondName(p) { // a forged version is kept like any other when the owner takes the name back
-		return share.Indexed{}, fmt.Errorf("%w: the owner has not sealed them", seal.ErrBadHead)
+		return share.Indexed{}, fmt.Errorf("%w: the owner has not encrypted them", seal.ErrBadHead)
 	}
 	if isForged {
 		return share.Indexed{}, replacedError(h.Name)
@@ -538,7 +538,7 @@ func (x *Index) PinOf(ctx context.Context, group string, name share.Name) (pin s
 	case len(found) == 0:
 		return "", false, err
 	case len(found) > 1:
-		return "", false, fmt.Errorf("%q: %d sealed contents have this name: %w", share.Escape(string(name)), len(found), share.ErrAmbiguous)
+		return "", false, fmt.Errorf("%q: %d encrypted pins have this name: %w", share.Escape(string(name)), len(found), share.ErrAmbiguous)
 	case found[0].Sealed != nil:
 		return found[0].Sealed.Pin, true, nil
 	}

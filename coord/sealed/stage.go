@@ -24,11 +24,11 @@ import (
 var (
 	// ErrOtherVersion is returned by Stage if the group has another version, or an unrelated content of the
 	// same name.
-	ErrOtherVersion = errors.New("the group already has sealed copies of another version")
+	ErrOtherVersion = errors.New("the group already has encrypted copies of another version")
 	// ErrUnknownReaders is returned by Stage if the readers of the version in the group are unknown.
 	ErrUnknownReaders = errors.New("the readers of the version in the group are unknown")
 	// ErrBusy is returned by Stage if a content with the same name is being sealed for the same group.
-	ErrBusy = errors.New("it is being sealed already")
+	ErrBusy = errors.New("it is being encrypted already")
 )
 
 // StageOptions are the options of Stage.

@@ -98,7 +98,7 @@ var ErrNotHeld = errors.New("not held here")
 
 // ErrUnproven: a peer could not prove that it has a replica. When asked for a part of the content, the peer
 // answered that it does not have this part, or sent other data.
-var ErrUnproven = errors.New("has no proof for a replica that it reports")
+var ErrUnproven = errors.New("has no proof for a copy that it reports")
 
 // Problem describes why a shared directory lacks one of its files, or has only an earlier version of it.
 // Files that the user has excluded are not reported.

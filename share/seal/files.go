@@ -13,7 +13,7 @@ import (
 )
 
 // ErrChanged is returned by WriteFile and WriteDir for a file that does not have the expected size.
-var ErrChanged = errors.New("the file was changed while it was sealed")
+var ErrChanged = errors.New("the file was changed while it was being encrypted")
 
 // WriteFile seals the size bytes of r into w with a new key. In the returned Head, the fields Name, Made and
 // Readers are not set.

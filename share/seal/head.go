@@ -81,9 +81,9 @@ const (
 
 var (
 	// ErrNotReader is returned by OpenHead if the head was not sealed for any of the identities.
-	ErrNotReader = errors.New("this device can't open the sealed content: it is not one of its readers")
+	ErrNotReader = errors.New("this device can't open the encrypted content: it is not one of its readers")
 	// ErrBadHead is returned for a file keys that is damaged or was not written by this format.
-	ErrBadHead = errors.New("invalid keys of a sealed content")
+	ErrBadHead = errors.New("invalid keys of an encrypted content")
 	// ErrNewVersion is returned for a file keys that a later version of the program has written. It also
 	// matches ErrBadHead.
 	ErrNewVersion = fmt.Errorf("%w: update p2pshare", ErrBadHead)

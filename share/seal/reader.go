@@ -12,7 +12,7 @@ import (
 )
 
 // ErrDamaged is returned for sealed bytes that were changed or cut short, or that belong to another key.
-var ErrDamaged = errors.New("sealed data is damaged")
+var ErrDamaged = errors.New("encrypted data is damaged")
 
 // ReaderAt decrypts parts of the file data. It is safe for concurrent use.
 type ReaderAt struct {

@@ -14,11 +14,11 @@ import (
 func AdviseRestore(at time.Time) string {
 	const command = "p2pshare group restore --sealed --key FILE"
 	if at.IsZero() {
-		return "with your recovery phrase in FILE, this gets your sealed files: " + command + " -o restored"
+		return "with your recovery phrase in FILE, this gets your encrypted files: " + command + " -o restored"
 	}
 	exact := at.Local().Format("2006-01-02T15:04:05.000Z07:00") // two versions may be of the same second
 	dir := "restored-" + at.Local().Format("2006-01-02-150405")
-	return "with your recovery phrase in FILE, this gets your sealed files of that time: " + command + " --at " + exact + " -o " + dir
+	return "with your recovery phrase in FILE, this gets your encrypted files of that time: " + command + " --at " + exact + " -o " + dir
 }
 
 // AddLockedHint adds to the error for an unknown name that it may be sealed, if the group has pins that this peer can't open.
@@ -26,7 +26,7 @@ func (s *Server) AddLockedHint(ctx context.Context, group string, e *fault.Error
 	if s.cfg.Sealed == nil || !s.cfg.Sealed.HasLocked(ctx, group) {
 		return e
 	}
-	return e.AddHint("it may be a sealed pin whose name this device can't read; " + AdviseRestore(time.Time{}))
+	return e.AddHint("it may be an encrypted pin whose name this device can't read; " + AdviseRestore(time.Time{}))
 }
 
 // IsUnopened reports whether the pin is sealed, and this peer can't open it now.

@@ -56,7 +56,7 @@ func (s *Server) createRecoveryPhrase(r *http.Request, req PhraseRequest) (api.E
 func parsePhrase(words string) (seal.Recovery, error) {
 	phrase, err := seal.ParseRecovery(words)
 	if err != nil {
-		return phrase, fault.Errorf(fault.Usage, "this is no recovery phrase for sealed files: %s", fault.OneLine(err.Error())).OfKind("bad_phrase")
+		return phrase, fault.Errorf(fault.Usage, "this is no recovery phrase for encrypted files: %s", fault.OneLine(err.Error())).OfKind("bad_phrase")
 	}
 	return phrase, nil
 }

@@ -72,7 +72,7 @@ func (s *Server) restoreWithPhrase(r *http.Request, req RestoreRequest, out *api
 		return nil, err
 	}
 	if s.cfg.RestoreSealed == nil {
-		return nil, fault.Errorf(fault.Refused, "this program can't restore sealed files").WithHint("use p2pshare group restore --sealed")
+		return nil, fault.Errorf(fault.Refused, "this program can't restore encrypted files").WithHint("use p2pshare group restore --sealed")
 	}
 	if !s.restoring.TryLock() {
 		return nil, fault.Errorf(fault.Refused, "another restore is running")

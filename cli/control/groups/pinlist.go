@@ -256,7 +256,7 @@ func (line *PinLine) addPlacement(p coord.Pin, holdings map[coord.Peer]coord.Hol
 	line.Scores = p.Scores
 	switch {
 	case p.Replicas == coord.ReplicasAll:
-		line.Why = "every member that stores replicas"
+		line.Why = "every member that stores copies"
 	case p.Lack == "members":
 		line.Why = "all online members with proven storage; there are no others"
 	case p.Lack == "room":

@@ -146,7 +146,7 @@ func (s *Server) addPin(r *http.Request, req PinRequest, out *api.Stream) (api.E
 
 	asksTooMany := req.Replicas > coord.ReplicasMax && req.Replicas != coord.ReplicasAll
 	if req.Copies < 0 || req.Replicas < 0 || asksTooMany {
-		return nil, fault.Errorf(fault.Usage, "the number of replicas must be 1 to %d, or all", coord.ReplicasMax)
+		return nil, fault.Errorf(fault.Usage, "the number of copies must be 1 to %d, or all", coord.ReplicasMax)
 	}
 	if !req.Expires.IsZero() {
 		req.Expires = req.Expires.Add(clockOffsetFromClient(r, time.Now()))

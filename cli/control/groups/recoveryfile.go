@@ -12,8 +12,8 @@ import (
 
 // FormatRecoveryFile returns the content of a recovery file. A line with the link of each group follows it.
 func FormatRecoveryFile(r seal.Recovery) string {
-	return fmt.Sprintf(`Recovery phrase for sealed files of p2pshare. It opens all of them, so keep this
-file secret, and away from the devices that it is for. On a new device:
+	return fmt.Sprintf(`Recovery phrase for encrypted files of p2pshare. It opens all of them, so keep
+this file secret, and away from the devices that it is for. On a new device:
 
   p2pshare group restore --sealed --key FILE -o DIR
 

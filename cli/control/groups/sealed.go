@@ -69,7 +69,7 @@ const KindOtherOwner = "other_sealed_owner"
 // sealAndPin encrypts the path of the request, pins the result, and waits until members have replicas of it.
 func (s *Server) sealAndPin(ctx context.Context, c *coord.Coord, req PinRequest, out *api.Stream) (api.Event, error) {
 	if !filepath.IsAbs(req.Path) || req.Adopt || req.Literal {
-		return nil, fault.Errorf(fault.Usage, "a sealed pin needs the absolute path of a file or folder on this device, and no other device's name")
+		return nil, fault.Errorf(fault.Usage, "an encrypted pin needs the absolute path of a file or folder on this device, and no other device's name")
 	}
 	g, err := pickKnownGroup(c, req.Group)
 	if err != nil {
@@ -213,7 +213,7 @@ func explainSealedConflict(err error, path string) error {
 	if fault.Of(err).Kind != kindPinConflict {
 		return err
 	}
-	return fault.Errorf(fault.Refused, "another version of %s was pinned while this one was sealed", share.Escape(filepath.Base(path))).
+	return fault.Errorf(fault.Refused, "another version of %s was pinned while this one was being encrypted", share.Escape(filepath.Base(path))).
 		WithHint("if this one is newer, repeat the command with --replace").OfKind(kindPinConflict)
 }
 
@@ -221,7 +221,7 @@ func explainSealingError(err error, path string) error {
 	name := share.Escape(filepath.Base(path))
 	switch {
 	case errors.Is(err, sealed.ErrBusy):
-		return fault.Errorf(fault.Refused, "%s is being sealed already", name).WithKey("error.running", nil).WithHint("p2pshare pins shows the progress")
+		return fault.Errorf(fault.Refused, "%s is being encrypted already", name).WithKey("error.running", nil).WithHint("p2pshare pins shows the progress")
 	case errors.Is(err, sealed.ErrOtherVersion):
 		return fault.Errorf(fault.Refused, "%s: %s", name, err.Error()).WithHint("pin the new version with --replace; to keep both pinned, rename this one").OfKind(kindPinConflict)
 	case errors.Is(err, sealed.ErrUnknownReaders):

@@ -140,7 +140,7 @@ func (r Recovery) followAndRestore(ctx context.Context, use *Session, link coord
 func (use *Session) ListSealed(ctx context.Context, k coord.Known) ([]share.Indexed, error) {
 	all, unopened := use.Own.Sealed.All(ctx, k.Name)
 	if len(all) == 0 && unopened == nil {
-		return nil, fault.Errorf(fault.NotFound, "the group %q has no sealed files of this recovery phrase", share.Escape(k.Name)).WithKey("restore.nothing", nil)
+		return nil, fault.Errorf(fault.NotFound, "the group %q has no encrypted files of this recovery phrase", share.Escape(k.Name)).WithKey("restore.nothing", nil)
 	}
 	return all, unopened
 }

@@ -54,10 +54,10 @@ var (
 		text:   "{free_bytes} free",
 		remedy: downloadsDiskRemedy})
 	OverQuota = declare(Kind{area: AreaDisk, subject: "home", key: "doctor.over_quota", weight: api.Warn,
-		text:   "the replica store uses {used_bytes}, more than its quota of {quota_bytes}",
+		text:   "the copies for groups take {used_bytes}, more than their quota of {quota_bytes}",
 		remedy: "raise the capacity of this member: p2pshare group set --capacity SIZE"})
 	StoreAway = declare(Kind{area: AreaDisk, subject: "store", key: "doctor.store_away", weight: api.Fail,
-		text: "this device's replicas do not count: {cause}"})
+		text: "this device's copies for groups do not count: {cause}"})
 )
 
 // Damaged files in the data directory.
@@ -79,7 +79,7 @@ var (
 		remedy: missingRemedy})
 	CatalogUnreadable = declare(Kind{area: AreaCatalog, subject: "shares", key: "doctor.catalog", weight: api.Fail,
 		text:   "{cause}",
-		remedy: "stop p2pshare, and back up {path} before any other step, because catalog.db lists the shares and the replicas"})
+		remedy: "stop p2pshare, and back up {path} before any other step, because catalog.db lists the shares and the copies for groups"})
 	DamagedListing = declare(Kind{area: AreaDamage, key: "doctor.listing", weight: api.Fail,
 		text:   "nobody can download {path}: {cause}",
 		remedy: "add {path} again with p2pshare add, and with the same flags as before"})
@@ -93,7 +93,7 @@ var (
 		text:   "the activity list can't be read: {cause}",
 		remedy: "make {path} readable, or delete it"})
 	SealedOwnerUnreadable = declare(Kind{area: AreaDamage, subject: "owner.json", key: "doctor.sealed_owner", weight: api.Fail,
-		text:   "this device can't seal files, or find sealed ones by name: {cause}",
+		text:   "this device can't encrypt files, or find encrypted ones by name: {cause}",
 		remedy: "restore that file from a backup, or delete it and run p2pshare pin --sealed with your --recovery-file"})
 	SyncRecordUnreadable = declare(Kind{area: AreaDamage, key: "doctor.sync_record", weight: api.Fail,
 		text:   "a folder is no longer synced, because {subject} is damaged or unreadable ({cause})",

@@ -74,9 +74,9 @@ var (
 		text:   "the disk of {member} is full",
 		remedy: "free space there; replication then continues automatically"})
 	MemberDiskAway = declare(Kind{area: AreaGroup, key: "group.disk_away", weight: api.Warn,
-		text:   "the replica disk of {member} is not mounted, so its replicas do not count",
+		text:   "the disk for the copies of {member} is not mounted, so they do not count",
 		remedy: "mount it there"})
 	MemberDiskBroken = declare(Kind{area: AreaGroup, key: "group.disk_broken", weight: api.Warn,
-		text:   "the replica disk of {member} fails or is read-only, so it lacks replicas",
+		text:   "the disk for the copies of {member} fails or is read-only, so some are missing",
 		remedy: "there, " + RepairDiskRemedy})
 )

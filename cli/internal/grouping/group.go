@@ -287,7 +287,7 @@ func printGroupDone(con *console.Console, d *groups.GroupDone) {
 		con.PrintInfo("%s  %s%s", did, name, id)
 	}
 	if d.Did == "removed" {
-		con.PrintNote("that device keeps the copies that it has, and can still read those that are not sealed")
+		con.PrintNote("that device keeps the copies that it has, and can still read those that are not encrypted")
 	}
 	if d.Warning != "" {
 		con.PrintWarning("%s", d.Warning)

@@ -74,7 +74,7 @@ and --stale does not ask the other members.`,
 				})
 				if hasUnopened {
 					con.Out.Flush() // the note belongs below the list
-					con.PrintNote("this device can't open some sealed pins; %s", groups.AdviseRestore(time.Time{}))
+					con.PrintNote("this device can't open some encrypted pins; %s", groups.AdviseRestore(time.Time{}))
 				}
 				if err == nil && con.IsBrief() && !query.Has("stale") {
 					noteOfflineMembers(ctx, con, use, group)

@@ -183,7 +183,7 @@ func readRecoveryKey(con *console.Console, file string) (string, error) {
 	if key == nil || err != nil {
 		hint := "p2pshare group create prints one: 64 hex digits"
 		if words, _ := groups.SplitRecoveryFile(text); isRecoveryPhrase(words) {
-			hint += "; the 12 words there are the recovery phrase for sealed files: p2pshare group restore --sealed"
+			hint += "; the 12 words there are the recovery phrase for encrypted files: p2pshare group restore --sealed"
 		}
 		return "", fault.Errorf(fault.Usage, "there is no recovery key in %s", share.Escape(file)).WithHint("%s", hint)
 	}

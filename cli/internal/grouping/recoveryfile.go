@@ -38,7 +38,7 @@ func readRecoveryFile(ctx context.Context, con *console.Console, path string) (r
 	words, links := groups.SplitRecoveryFile(text)
 	r, err = seal.ParseRecovery(words)
 	if err != nil {
-		err = fault.Errorf(fault.Usage, "there is no recovery phrase for sealed files in %s: %s", share.Escape(path), fault.OneLine(err.Error())).
+		err = fault.Errorf(fault.Usage, "there is no recovery phrase for encrypted files in %s: %s", share.Escape(path), fault.OneLine(err.Error())).
 			WithHint("it has 12 words, which the first p2pshare pin --sealed printed, or saved with --recovery-file")
 	}
 	return r, links, err

@@ -116,7 +116,7 @@ func pinSealed(con *console.Console, cmd *cobra.Command, req groups.PinRequest, 
 // key, because nobody could restore files with a phrase that the user has never seen.
 func pinWithNewRecoveryPhrase(ctx context.Context, con *console.Console, use *connect.Session, req groups.PinRequest, on func(api.Event)) (*groups.Pinned, error) {
 	if con.JSON || con.Quiet {
-		return nil, fault.Errorf(fault.Usage, "this device has no recovery phrase for sealed files yet").
+		return nil, fault.Errorf(fault.Usage, "this device has no recovery phrase for encrypted files yet").
 			WithHint("--recovery-file FILE saves one; it is never part of the output with --json or --quiet")
 	}
 	r := seal.NewRecovery()
@@ -145,7 +145,7 @@ func pinWithNewRecoveryPhrase(ctx context.Context, con *console.Console, use *co
 }
 
 func printRecoveryPhrase(con *console.Console, r seal.Recovery) {
-	con.PrintInfo("recovery phrase for your sealed files, which is not shown again:\n")
+	con.PrintInfo("recovery phrase for your encrypted files, which is not shown again:\n")
 	words := strings.Fields(r.Words())
 	for i := 0; i < len(words); i += 4 {
 		con.PrintInfo("  %2d %-9s %2d %-9s %2d %-9s %2d %s", i+1, words[i], i+2, words[i+1], i+3, words[i+2], i+4, words[i+3])
@@ -175,7 +175,7 @@ func printSealed(con *console.Console, d *groups.Sealed) {
 		con.EmitJSON(d)
 		return
 	}
-	con.PrintInfo("sealed  %s  %s  in %s%s", human.Name(d.Sealed.Name, d.Sealed.Kind), con.FormatID(d.Sealed.ID), share.Escape(d.Group), con.Detail(" at log index %d", d.Index))
+	con.PrintInfo("pinned  %s  %s  encrypted, in %s%s", human.Name(d.Sealed.Name, d.Sealed.Kind), con.FormatID(d.Sealed.ID), share.Escape(d.Group), con.Detail(" at log index %d", d.Index))
 	for _, p := range d.Sealed.Readers {
 		con.PrintInfo("reader  %s", p)
 	}
@@ -183,7 +183,7 @@ func printSealed(con *console.Console, d *groups.Sealed) {
 		con.PrintNote("no longer a reader: %s", p)
 	}
 	if d.Sealed.Count > 0 {
-		con.PrintWarning("not sealed, and in no copy: %s", human.Problems(d.Sealed.Problems, human.ProblemsShown))
+		con.PrintWarning("in no copy: %s", human.Problems(d.Sealed.Problems, human.ProblemsShown))
 	}
 	if d.Sealed.Ungranted != "" {
 		con.PrintWarning("the recovery phrase can't restore it yet; an admin of the group has to run p2pshare group grant %s reader", d.Sealed.Ungranted)

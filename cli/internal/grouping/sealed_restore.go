@@ -93,7 +93,7 @@ func restoreSealedPins(ctx context.Context, con *console.Console, use *connect.S
 	total := fmt.Sprintf("of %d files and folders", len(all))
 	if unopened != nil {
 		con.ReportError(unopened)
-		total = "files and folders; some sealed contents of the group can't be opened now, and may be yours"
+		total = "files and folders; some encrypted pins of the group can't be opened now, and may be yours"
 	}
 	complete := 0
 	tooNew := 0
@@ -163,7 +163,7 @@ func checkSealedPin(ctx context.Context, con *console.Console, use *connect.Sess
 			return err
 		}
 		if found[0].Sealed() == nil {
-			return fault.Errorf(fault.NotFound, "it is no longer sealed in the group")
+			return fault.Errorf(fault.NotFound, "the group no longer has this encrypted pin")
 		}
 		p = share.Indexed{Name: p.Name, Sealed: found[0].Sealed(), Holders: found[0].Holders}
 	}
@@ -172,7 +172,7 @@ func checkSealedPin(ctx context.Context, con *console.Console, use *connect.Sess
 	}
 	h := p.Sealed.Head
 	con.PrintResult(api.NewDone(share.Got{Name: p.Name, ID: h.ID, Kind: h.Kind, Size: h.Size}),
-		"verified  %s  %s, sealed on %s", human.Name(p.Name, h.Kind), human.Size(h.Size), h.Made.Local().Format(time.DateOnly))
+		"verified  %s  %s, encrypted on %s", human.Name(p.Name, h.Kind), human.Size(h.Size), h.Made.Local().Format(time.DateOnly))
 	if !p.IncompleteAt.IsZero() {
 		con.PrintNote("the newer version of %s is incomplete on the devices that are online", formatVersionDate(p.IncompleteAt))
 	}

@@ -84,7 +84,7 @@ func printVersions(con *console.Console, all groups.PinVersions) {
 
 func versionRow(v groups.PinVersion, names memberNames) []string {
 	size := v.Size
-	what := "(sealed, and this device can't open it)"
+	what := "(encrypted, and this device can't open it)"
 	if v.Sealed != nil {
 		size = v.Sealed.Size
 	}
@@ -107,7 +107,7 @@ func versionRow(v groups.PinVersion, names memberNames) []string {
 		facts = append(facts, names.style.Red("damaged")+" on "+names.nameMembers(v.Damaged))
 	}
 	if v.Sealed != nil {
-		facts = append(facts, "sealed, "+human.Size(v.Size)+" on each member")
+		facts = append(facts, "encrypted, "+human.Size(v.Size)+" on each member")
 	}
 	if v.Leaving {
 		facts = append(facts, "unpinned, so it goes within a day")

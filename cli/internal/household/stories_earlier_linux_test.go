@@ -155,7 +155,7 @@ func TestSealedNameMeansItsNewestCompleteVersion(t *testing.T) {
 		w.expect(nas, exitDone, "group grant "+ann.id+" admin")
 		sealed := "--replicas 1 --sealed --recovery-file words --reader " + bob.id
 		between, first := w.pinTwoVersions(ann, sealed)
-		w.expect(ann, exitDone, "pins docs", regexp.QuoteMeta(first)+".*sealed, .* on each member")
+		w.expect(ann, exitDone, "pins docs", regexp.QuoteMeta(first)+".*encrypted, .* on each member")
 		w.expect(ann, exitDone, "get "+first+"/a.txt -o old/")
 		w.expectText(ann, "old/a.txt", "first")
 
@@ -189,7 +189,7 @@ func TestSealedPinGoesBackToAListedVersion(t *testing.T) {
 		w.saveFile(nas, "docs/a.txt", "from the new device")
 		w.saveFile(nas, "words", string(ann.readFiles()["words"]))
 		w.expect(nas, exitDone, "pin docs --sealed --recovery-file words --replace --reader none")
-		w.expect(ann, exitRefused, "get @office/docs -o newest", "sealed last by another device")
+		w.expect(ann, exitRefused, "get @office/docs -o newest", "last encrypted by another device")
 		w.expect(ann, exitDone, "get "+first+" -o own")
 	})
 }

@@ -186,7 +186,7 @@ func TestDangerousChangesOfAGroupNeedForce(t *testing.T) {
 		w.expect(ann, exitDone, "group set --no-store")
 		w.expect(ann, exitDone, "group members", "  no copies  ")
 		w.expect(ann, exitUsage, "group set --capacity 0", "to keep no copies, use --no-store")
-		w.expect(ann, exitDone, "group set --capacity 900T", `^warning: the disk has room for .* [MG]iB of replicas, but the capacity is 921600.0 GiB`)
+		w.expect(ann, exitDone, "group set --capacity 900T", `^warning: the disk has room for .* [MG]iB of copies, but the capacity is 921600.0 GiB`)
 		w.expect(ann, exitDone, "group members", " of 900 TiB planned")
 		w.refute(w.expect(ann, exitDone, "group set --capacity 100M"), "warning")
 
@@ -221,7 +221,7 @@ func TestDangerousChangesOfAGroupNeedForce(t *testing.T) {
 		w.expect(ann, exitRefused, "group remove "+bob.id, "1 of 2 voters would be up, and it takes 2 to decide",
 			"hint: p2pshare group plan remove "+bob.id+" shows the effects; --force makes the change anyway")
 		w.refute(w.expect(ann, exitDone, "group plan remove "+cat.id, `^warning    with fewer than 3 voters none may fail$`), "unsafe")
-		w.expect(ann, exitDone, "group remove "+cat.id, "^removed    "+cat.id+"$", "can still read those that are not sealed")
+		w.expect(ann, exitDone, "group remove "+cat.id, "^removed    "+cat.id+"$", "can still read those that are not encrypted")
 		w.repeatUntil(ann, "group status", "1 of 1 voters? up")
 
 		// Without a quorum, commands print the last known state, and say so.

@@ -87,7 +87,7 @@ func TestFindSaysThatSealedPinsAreNotSearched(t *testing.T) {
 		w.createGroup(ann, bob)
 		w.saveFile(ann, "Archive/narwhal.pdf", "tusk")
 		w.expect(ann, exitDone, "pin Archive --sealed --recovery-file words")
-		w.expect(ann, int(fault.Unreachable), "find narwhal", "the sealed pins of @office")
+		w.expect(ann, int(fault.Unreachable), "find narwhal", "the encrypted pins of @office")
 	})
 }
 

@@ -40,7 +40,7 @@ because the data directory may have the only key to files in a group.`,
 
 const uninstallSteps = `Nothing was removed yet. To remove p2pshare:
 
-1. If you are in a group, download the sealed files that you still need.
+1. If you are in a group, download the encrypted files that you still need.
    Then hand over your copies: p2pshare group leave --drain
 2. Remove it from the menus: p2pshare ui --menus=off
 3. If it starts with the computer, switch that off in the web interface's

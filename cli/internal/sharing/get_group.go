@@ -71,7 +71,7 @@ func listPinRequests(con *console.Console, cmd *cobra.Command, group string) (al
 		con.PrintWarning(unconfirmedPinsWarning)
 	}
 	if unopened > 0 {
-		con.PrintNote("left out: %s that this device can't open now; %s", human.Plural(unopened, "sealed pin"), groups.AdviseRestore(time.Time{}))
+		con.PrintNote("left out: %s that this device can't open now; %s", human.Plural(unopened, "encrypted pin"), groups.AdviseRestore(time.Time{}))
 	}
 	if err == nil && len(all) == 0 {
 		err = fault.Errorf(fault.NotFound, "this device knows no pin of %q that it can open", share.Escape(group)).WithHint("p2pshare pins lists them")

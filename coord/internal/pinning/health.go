@@ -103,7 +103,7 @@ func suggestGroupRemedy(p report.Pin, h report.PinHealth, anyStoresNothing bool)
 		if slices.ContainsFunc(p.Names, IsSealed) {
 			again = "pin it again with --sealed"
 		}
-		return "start a member that has a replica, or " + again + " on a device that has the file", "pin.lost"
+		return "start a member that has a copy, or " + again + " on a device that has the file", "pin.lost"
 	case report.HealthDegraded:
 		if len(p.Holders) >= h.Wanted && len(p.Absent) == 0 { // the missing copies are planned
 			return "", ""
@@ -112,7 +112,7 @@ func suggestGroupRemedy(p report.Pin, h report.PinHealth, anyStoresNothing bool)
 			return "start the members that are offline, or invite another member: p2pshare group invite --role storage", "pin.members"
 		}
 		if p.Lack == "members" && anyStoresNothing {
-			return "on a member that stores no replicas, run p2pshare group set --no-store=false; or invite another member: p2pshare group invite --role storage", "pin.members"
+			return "on a member that stores no copies, run p2pshare group set --no-store=false; or invite another member: p2pshare group invite --role storage", "pin.members"
 		}
 		if p.Lack == "members" {
 			return "invite another member: p2pshare group invite --role storage", "pin.members"
@@ -124,4 +124,4 @@ func suggestGroupRemedy(p report.Pin, h report.PinHealth, anyStoresNothing bool)
 }
 
 // RepairDiskRemedy is the remedy on a member whose disk fails, is read-only or is not mounted.
-const RepairDiskRemedy = "repair the disk with its replicas, mount it, or make it writable; replication then continues automatically"
+const RepairDiskRemedy = "repair the disk with its copies, mount it, or make it writable; replication then continues automatically"

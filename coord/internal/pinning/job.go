@@ -70,7 +70,7 @@ func (pn *Pinner) beginPinOfPath(ctx context.Context, group report.GroupID, orde
 // BeginPin pins the target. After a success, the caller must close the job.
 func (pn *Pinner) BeginPin(ctx context.Context, g report.Known, order Order) (_ *Job, err error) {
 	if order.Adopt && g.Follows {
-		return nil, Errorf(wire.ErrInvalid, "this device is not a member of %q, so its copy can't count as a replica", share.Escape(g.Name))
+		return nil, Errorf(wire.ErrInvalid, "this device is not a member of %q, so its copy can't count", share.Escape(g.Name))
 	}
 
 	job := &Job{pinner: pn, client: pn.groups.Client(g.ID), order: order}

@@ -208,6 +208,6 @@ func (pn *Pinner) RefuseIfNameSealed(ctx context.Context, g report.Known, what s
 	}
 
 	text := share.Escape(string(name))
-	return Errorf(share.ErrRefused, "%s is sealed in %s, and members could read it if it is pinned without --sealed", text, share.Escape(g.Name)).WithKey("error.is_sealed", nil).
+	return Errorf(share.ErrRefused, "%s is encrypted in %s, and members could read it if it is pinned without --sealed", text, share.Escape(g.Name)).WithKey("error.is_sealed", nil).
 		WithHint("add --sealed; if members may read it, run p2pshare unpin %s first", pn.cfg.Quote(string(name)))
 }

@@ -150,10 +150,10 @@ func (w *Wait) ExplainTooFew(r Round, remedy string) error {
 	h := r.Health
 	if h.FullOfVersions != "" {
 		if name := h.RoomTakenBy.Name; IsSealed(name) && slices.Contains(r.Pin.Names, name) { // the user has typed its plain name
-			return Errorf(share.ErrNoSpace, "pinned, but only %d of %d replicas exist: earlier versions of this name take the room on %s",
+			return Errorf(share.ErrNoSpace, "pinned, but only %d of %d copies exist: earlier versions of this name take the room on %s",
 				h.Verified, h.Wanted, sharereport.MentionMember(string(h.FullOfVersions))).WithHint("%s", suggestFreeingRoom(h))
 		}
-		return Errorf(share.ErrNoSpace, "pinned, but only %d of %d replicas exist: %s", h.Verified, h.Wanted, describeRoomTaker(h)).
+		return Errorf(share.ErrNoSpace, "pinned, but only %d of %d copies exist: %s", h.Verified, h.Wanted, describeRoomTaker(h)).
 			WithHint("%s", suggestFreeingRoom(h))
 	}
 
@@ -166,15 +166,15 @@ func (w *Wait) ExplainTooFew(r Round, remedy string) error {
 		cause = nil
 		why = "the disk of " + share.Escape(string(h.DiskBroken)) + " fails, is read-only or is not mounted"
 	case r.Pin.Lack == "members" && h.Health != report.HealthNoRoom:
-		why = "the group has too few members that store replicas"
+		why = "the group has too few members that store copies"
 	}
 	switch {
 	case !w.Replaces && w.Replicas > 0 && w.Replicas < h.Wanted:
-		remedy = fmt.Sprintf("the existing pin asks for %d replicas: use --replace to change that to %d; or %s", h.Wanted, w.Replicas, remedy)
+		remedy = fmt.Sprintf("the existing pin asks for %d copies: use --replace to change that to %d; or %s", h.Wanted, w.Replicas, remedy)
 	case h.Verified > 0 && h.DiskFull == "":
-		remedy += fmt.Sprintf("; or ask for fewer replicas with --replace --replicas %d", h.Verified)
+		remedy += fmt.Sprintf("; or ask for fewer copies with --replace --replicas %d", h.Verified)
 	}
-	return Errorf(cause, "pinned, but only %d of %d replicas exist: %s", h.Verified, h.Wanted, why).WithHint("%s", remedy)
+	return Errorf(cause, "pinned, but only %d of %d copies exist: %s", h.Verified, h.Wanted, why).WithHint("%s", remedy)
 }
 
 // areHoldersComplete reports whether each planned member has a verified replica of p.

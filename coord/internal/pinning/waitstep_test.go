@@ -99,11 +99,11 @@ func TestExplainTooFew(t *testing.T) {
 		cause     error
 		why, hint string
 	}{
-		{Wait{}, "room", report.Holding{}, share.ErrNoSpace, "no other member has room", "repair; or ask for fewer replicas with --replace --replicas 2"},
-		{Wait{Replicas: 2}, "members", report.Holding{}, share.ErrNoSpace, "that store replicas", "the existing pin asks for 3 replicas: use --replace to change that to 2; or repair"},
-		{Wait{}, "members", report.Holding{Problem: "no_room"}, share.ErrNoSpace, "no other member has room", "repair; or ask for fewer replicas with --replace --replicas 2"},
+		{Wait{}, "room", report.Holding{}, share.ErrNoSpace, "no other member has room", "repair; or ask for fewer copies with --replace --replicas 2"},
+		{Wait{Replicas: 2}, "members", report.Holding{}, share.ErrNoSpace, "that store copies", "the existing pin asks for 3 copies: use --replace to change that to 2; or repair"},
+		{Wait{}, "members", report.Holding{Problem: "no_room"}, share.ErrNoSpace, "no other member has room", "repair; or ask for fewer copies with --replace --replicas 2"},
 		{Wait{}, "", report.Holding{Problem: "no_room", DiskFull: true}, share.ErrNoSpace, "the disk of c has not enough free space", "repair"},
-		{Wait{}, "", report.Holding{Problem: "disk"}, nil, "is not mounted", "repair; or ask for fewer replicas with --replace --replicas 2"},
+		{Wait{}, "", report.Holding{Problem: "disk"}, nil, "is not mounted", "repair; or ask for fewer copies with --replace --replicas 2"},
 	} {
 		r := x.wait.NewRound(newPin("abc", "ab", x.lack), holdings{"c": x.holding}, time.Time{})
 		e, _ := errors.AsType[*Error](x.wait.ExplainTooFew(r, "repair"))

@@ -79,15 +79,15 @@ func CheckLastCopies(last coord.LastCopies, isSelf bool) error {
 		return nil
 	case isSelf:
 		return fault.Errorf(fault.Refused, "%s: this device has not left", DescribeLastCopies(last)).
-			WithHint("to move the replicas to other members first: p2pshare group leave --drain; to leave anyway: --force (the replicas stay on this disk, and p2pshare gc lists them)")
+			WithHint("to move the copies to other members first: p2pshare group leave --drain; to leave anyway: --force (the copies stay on this disk, and p2pshare gc lists them)")
 	}
 	return fault.Errorf(fault.Refused, "%s: the member was not removed", DescribeLastCopies(last)).
-		WithHint("if the member is running, move its replicas to other members first with p2pshare group leave --drain there; to remove it anyway: --force (its replicas stay on its disk, and count again if it rejoins)")
+		WithHint("if the member is running, move its copies to other members first with p2pshare group leave --drain there; to remove it anyway: --force (its copies stay on its disk, and count again if it rejoins)")
 }
 
 // DescribeLastCopies returns the reason for the error of CheckLastCopies.
 func DescribeLastCopies(last coord.LastCopies) string {
-	text := "no other member has a proven replica of " + countContents(last.Contents, last.Versions)
+	text := "no other member has a proven copy of " + countContents(last.Contents, last.Versions)
 	if len(last.Names) == 0 {
 		return text
 	}
@@ -170,7 +170,7 @@ func WarnAboutCapacity(capacity int64, u share.Usage) string {
 	if u.Free < 0 || capacity <= u.Free+u.Used {
 		return ""
 	}
-	return fmt.Sprintf("the disk has room for %s of replicas, but the capacity is %s: replicas that do not fit wait for free space", formatCapacity(u.Free+u.Used), formatCapacity(capacity))
+	return fmt.Sprintf("the disk has room for %s of copies, but the capacity is %s: copies that do not fit wait for free space", formatCapacity(u.Free+u.Used), formatCapacity(capacity))
 }
 
 func formatCapacity(bytes int64) string {

@@ -65,7 +65,7 @@ func TestRefusalsAndWarnings(t *testing.T) {
 
 		{"a capacity that fits", WarnAboutCapacity(3<<30, share.Usage{Free: 1 << 30, Used: 2 << 30}), ""},
 		{"a disk of unknown size", WarnAboutCapacity(3<<30, share.Usage{Free: -1}), ""},
-		{"a small disk", WarnAboutCapacity(3<<30, share.Usage{Free: 5 << 20}), "room for 5 MiB of replicas, but the capacity is 3.0 GiB"},
+		{"a small disk", WarnAboutCapacity(3<<30, share.Usage{Free: 5 << 20}), "room for 5 MiB of copies, but the capacity is 3.0 GiB"},
 	} {
 		if !strings.Contains(x.got, x.want) || (x.got == "") != (x.want == "") {
 			t.Errorf("%s: the text is %q, want %q", x.name, x.got, x.want)

@@ -74,7 +74,7 @@ var replacedFiles = []struct{ pattern, result string }{
 	{"groups/*/deleted-versions.json", "versions that were deleted may be copied back from other members"},
 	{"groups/*/displaced-versions.json", "versions that were deleted for room are no longer reported"},
 	{"groups/*/lent-room.json", "the copies may stay above the capacity, until you raise it or delete a version"},
-	{"sealed/*/last-*", "an earlier version of a sealed file may be taken for the latest one"},
+	{"sealed/*/last-*", "an earlier version of an encrypted file may be taken for the latest one"},
 }
 
 // SetAsideDamagedLists checks lazyLists, so that the peer of a short command, such as status,

@@ -112,7 +112,7 @@ func describeOrigin(e *report.Indexed, trust report.Trust) report.Sentence {
 		if !e.Sealed.Own {
 			by = report.Sentencef(" by %s", trust.Mention(e.By))
 		}
-		origin = report.Sentencef("sealed in group %s%s on %s", names.Escape(e.Group), by, e.Sealed.Head.Made.Local().Format(time.DateOnly))
+		origin = report.Sentencef("encrypted in group %s%s on %s", names.Escape(e.Group), by, e.Sealed.Head.Made.Local().Format(time.DateOnly))
 	}
 	age := ""
 	switch {

@@ -116,9 +116,9 @@ type UnopenedError struct {
 func (e *UnopenedError) Error() string {
 	date := formatVersionDate(e.Version.At)
 	if e.IsSelected {
-		return fmt.Sprintf("the version of %s is sealed, and this device can't open it: %v", date, e.Version.Unopened)
+		return fmt.Sprintf("the version of %s is encrypted, and this device can't open it: %v", date, e.Version.Unopened)
 	}
-	return fmt.Sprintf("it may be a sealed version that this device can't open, such as that of %s: %v", date, e.Version.Unopened)
+	return fmt.Sprintf("it may be an encrypted version that this device can't open, such as that of %s: %v", date, e.Version.Unopened)
 }
 
 func (e *UnopenedError) Unwrap() []error { return []error{ErrNoVersion, e.Version.Unopened} }

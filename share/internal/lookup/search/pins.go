@@ -28,7 +28,7 @@ func (s *search) askGroups(ctx context.Context) {
 		}
 		switch {
 		case seal.IsPinName(string(pin.Name)):
-			s.recordUnsearchedPin("the sealed pins of @" + pin.Group)
+			s.recordUnsearchedPin("the encrypted pins of @" + pin.Group)
 		case pin.Kind == names.KindDir:
 			dirs = append(dirs, pin)
 		}

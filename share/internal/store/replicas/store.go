@@ -167,7 +167,7 @@ func (s *Store) incompleteDir(id content.ID) string { return filepath.Join(s.Dir
 
 // ErrDamaged is returned for a damaged chunk group. The damage is recorded, and the group is not sent to
 // other peers.
-var ErrDamaged = errors.New("the replica is damaged")
+var ErrDamaged = errors.New("the copy is damaged")
 
 // File is an open file of the store. Only this program writes to the store, so File does not check whether
 // the file was modified. But it verifies each chunk group, because the disk may have damaged it. Only one

@@ -70,7 +70,7 @@ func (s *File) hashAndCopyGroups(ctx context.Context, p *partialFile, existingGr
 				}
 				data := bufs[w][:min(last*content.GroupSize, s.Size)-first*content.GroupSize]
 				if n, err := in.ReadAt(data, first*content.GroupSize); n < len(data) {
-					return fmt.Errorf("%s: read its sealed replica: %w", names.Escape(s.Name), err)
+					return fmt.Errorf("%s: read its encrypted copy: %w", names.Escape(s.Name), err)
 				}
 				for i := first; i < last; i++ {
 					group := data[(i-first)*content.GroupSize:][:content.GroupLen(s.Size, i)]
@@ -90,7 +90,7 @@ func (s *File) hashAndCopyGroups(ctx context.Context, p *partialFile, existingGr
 		}
 	}
 	if outboard.ID() != s.ID {
-		return fmt.Errorf("its sealed replica has other bytes than its owner says: %w", report.ErrCorrupt)
+		return fmt.Errorf("its encrypted copy has other bytes than its owner says: %w", report.ErrCorrupt)
 	}
 	if outboard.Groups() > 1 {
 		s.outboard = outboard
@@ -109,7 +109,7 @@ func (f *filler) saveDecryptedFiles(ctx context.Context, dir *disk.OpenDir, file
 			err = content.VerifyData(file.Entry.ID, data)
 		}
 		if err != nil {
-			return fmt.Errorf("%s: read its sealed replica: %w", names.Escape(string(file.Entry.Path)), err)
+			return fmt.Errorf("%s: read its encrypted copy: %w", names.Escape(string(file.Entry.Path)), err)
 		}
 		if err := f.saveSmallFileInDir(ctx, dir, file, data); err != nil {
 			return err

@@ -58,7 +58,7 @@ func (s *File) downloadAndDecrypt(ctx context.Context, p *partialFile) error {
 			return nil
 		}
 	}
-	return errors.Join(fmt.Errorf("its sealed replica has other bytes than its owner says: %w", report.ErrCorrupt), p.truncateToEmpty())
+	return errors.Join(fmt.Errorf("its encrypted copy has other bytes than its owner says: %w", report.ErrCorrupt), p.truncateToEmpty())
 }
 
 // segmentCount returns the number of segments that have bytes of a file, and not only padding.
@@ -154,7 +154,7 @@ func (u *unsealer) Write(index int64, data []byte) error {
 	defer disk.GroupBuffers.Put(buf)
 	plain, err := u.segments.Open(buf[:0], data, index)
 	if err != nil {
-		return fmt.Errorf("%s: read its sealed replica: %w", names.Escape(u.partial.name), err)
+		return fmt.Errorf("%s: read its encrypted copy: %w", names.Escape(u.partial.name), err)
 	}
 	plain = plain[:min(int64(len(plain)), u.size-at)]
 	if err := u.partial.writeAt(plain, at); err != nil {
