@@ -110,7 +110,10 @@ to everybody who looks for them.
   p2pshare lan          show who is on the local network, and what they share
   p2pshare find WORD…   search for shared files by words of their names
   p2pshare sync DIR     keep a folder the same on several devices
+  p2pshare group        join devices that keep copies of each other's files
+  p2pshare pin FILE     let your group keep copies of a file
   p2pshare ui           do all this in the browser
+  p2pshare bootstrap    let devices on different networks find each other
 
 p2pshare help               more commands
 p2pshare help first-steps   the first page of the manual
