@@ -57,6 +57,18 @@ func (u shellUser) answerOnTerminal(question, line string, args ...string) strin
 	return term.Shown.String()
 }
 
+// expectNoQuestion runs a command on a terminal. It must print a text, and ask nothing.
+func (u shellUser) expectNoQuestion(command, want string) {
+	u.t.Helper()
+	term := u.OnTerminal(u.t, 200, func(*exec.Cmd) {}, command)
+	term.Write(u.t, "\x04") // ends a question, so that the test fails without waiting
+	term.End()
+
+	if screen := term.Shown.String(); strings.Contains(screen, "[y/N]") || !strings.Contains(screen, want) {
+		u.t.Errorf("%s shows\n%swant %q, and no question", command, screen, want)
+	}
+}
+
 func TestSharesRestInACafeUntilTheirUserAgrees(t *testing.T) {
 	t.Parallel()
 	w := newTown(t)
@@ -81,6 +93,7 @@ func TestSharesRestInACafeUntilTheirUserAgrees(t *testing.T) {
 		eve.typeLine(3, "p2pshare get "+name)
 	}
 
+	ann.expectNoQuestion("status", "add --extend here")
 	ann.answerOnTerminal("Share them on this network too? [y/N]", "", "ls")
 	daemon.End(t, syscall.SIGTERM)
 	ann.Serve(t, "daemon")

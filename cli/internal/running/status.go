@@ -34,10 +34,7 @@ p2pshare doctor.`,
 		Args: console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return connect.RunCommand(con, cmd, connect.NeedStatus, func(ctx context.Context, use *connect.Session) error {
-				if err := printStatus(ctx, con, use); err != nil || !con.IsInteractive() { // a finding names the shares that wait
-					return err
-				}
-				return connect.AskOpenReachQuestions(ctx, con, use)
+				return printStatus(ctx, con, use)
 			})
 		},
 	}
