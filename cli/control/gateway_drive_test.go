@@ -54,6 +54,9 @@ func TestDriveIsReadOnlyAndNeedsTheToken(t *testing.T) {
 		status       int
 	}{
 		{"PROPFIND", "/dav/shares/", []string{"Depth", "infinity"}, 403},
+		{"PROPFIND", "/dav/shares/", nil, 403},
+		{"PROPFIND", "/dav/shares/a.txt", []string{"Depth", "infinity"}, 207},
+		{"PROPFIND", "/dav/shares/a.txt", nil, 207},
 		{"PROPFIND", "/dav/shares/", []string{"Depth", "1", "Authorization", ""}, 401},
 		{"PROPFIND", "/dav/nowhere/", []string{"Depth", "1"}, 404},
 		{"GET", "/dav/shares/a.txt", nil, 200},

@@ -57,23 +57,24 @@ func davProperties(ctx context.Context, name string, n *davNode) []property {
 }
 
 // servePropfind sends the properties of an entry. With Depth 1 it also sends those of the direct children.
+// A file ignores Depth (RFC 4918, section 10.2).
 func (d *davHandler) servePropfind(w http.ResponseWriter, r *http.Request, at string) {
-	h := w.Header()
-	depth := r.Header.Get("Depth")
-	if depth != "0" && depth != "1" {
-		h.Set("Content-Type", "application/xml; charset=utf-8")
-		w.WriteHeader(http.StatusForbidden)
-		io.WriteString(w, xml.Header+`<D:error xmlns:D="DAV:"><D:propfind-finite-depth/></D:error>`)
-		return
-	}
 	asked, ok := d.readPropfind(w, r)
 	if !ok {
 		return
 	}
+
 	var children childWalk
 	n, err := d.gateway.findNode(r.Context(), d.root(at), at)
-	if err == nil && n.dir && depth == "1" {
-		children, err = d.gateway.openChildren(r.Context(), n)
+	if err == nil && n.dir {
+		switch r.Header.Get("Depth") {
+		case "0":
+		case "1":
+			children, err = d.gateway.openChildren(r.Context(), n)
+		default:
+			refuseInfiniteDepth(w)
+			return
+		}
 	}
 	switch {
 	case err == errNoEntry:
@@ -83,12 +84,19 @@ func (d *davHandler) servePropfind(w http.ResponseWriter, r *http.Request, at st
 		d.gateway.serveMessage(w, r, max(errorHTTPStatus(err), http.StatusBadGateway), fault.Of(err).Message)
 		return
 	}
-	Seal(h, policyFile)
-	h.Set("Content-Type", "application/xml; charset=utf-8")
+
+	Seal(w.Header(), policyFile)
+	w.Header().Set("Content-Type", "application/xml; charset=utf-8")
 	w.WriteHeader(http.StatusMultiStatus)
 	if err := writeMultistatus(r.Context(), &patientWriter{ResponseWriter: w}, asked, "/"+at, n, children); err != nil {
 		panic(http.ErrAbortHandler) // abort the response, so that the client does not take it for complete
 	}
+}
+
+func refuseInfiniteDepth(w http.ResponseWriter) {
+	w.Header().Set("Content-Type", "application/xml; charset=utf-8")
+	w.WriteHeader(http.StatusForbidden)
+	io.WriteString(w, xml.Header+`<D:error xmlns:D="DAV:"><D:propfind-finite-depth/></D:error>`)
 }
 
 // readPropfind returns what a request asks for, or refuses the request.
