@@ -26,7 +26,7 @@ type ReceiveRequest struct {
 	Offer  string `json:"offer,omitempty"`  // instead of a code: ID of the offer in the inbox to accept and download
 	Always bool   `json:"always,omitempty"` // with Offer: also accept all later offers of this sender automatically
 	Dir    string `json:"dir,omitempty"`    // absolute path of the directory to save in
-	Target string `json:"target,omitempty"` // instead of Dir: absolute path, with the new name, for the only file or directory of the offer
+	Target string `json:"target,omitempty"` // instead of Dir: absolute path for the only file or directory of the offer, or of a new directory for several
 	Stream bool   `json:"stream,omitempty"` // true: send the content of the only file in the answer, and save nothing
 	// true: replace existing files with the same names; false: keep them, and number the new ones, as in
 	// "photo (2).jpg"
@@ -229,7 +229,11 @@ func addCodeDownloadHint(err error) error {
 // downloadOfferForClient downloads an offer for a request, and sends an event to out for each item that is complete.
 func (s *Server) downloadOfferForClient(ctx context.Context, out *api.Stream, req ReceiveRequest, offer share.Offer) (share.Tally, error) {
 	if offer.Count > 1 && (req.Stream || req.Target != "") {
-		return share.Tally{}, fault.Errorf(fault.Refused, "%d things can't be saved as one file", offer.Count).WithHint("name an existing folder: -o DIR")
+		if err := s.makeTargetDir(req, offer.Count); err != nil {
+			return share.Tally{}, err
+		}
+		req.Dir = req.Target
+		req.Target = ""
 	}
 
 	t := newOfferDownload(offer, req.Dir)
@@ -255,6 +259,20 @@ func (s *Server) downloadOfferForClient(ctx context.Context, out *api.Stream, re
 		return s.attemptOfferDownload(ctx, t, options)
 	})
 	return t.tally, err
+}
+
+// makeTargetDir creates the target of a request as the directory for the count items of an offer.
+func (s *Server) makeTargetDir(req ReceiveRequest, count int) error {
+	info, err := os.Stat(req.Target)
+	isFile := err == nil && !info.IsDir()
+	if req.Stream || isFile {
+		return fault.Errorf(fault.Refused, "%d things can't be saved as one file", count).WithHint("name a folder: -o DIR")
+	}
+
+	if err := s.cfg.Library.CheckMounted(req.Target); err != nil {
+		return err
+	}
+	return os.MkdirAll(req.Target, 0o755)
 }
 
 func describeReceived(req ReceiveRequest, offer share.Offer, tally share.Tally, begun time.Time) *api.Received {

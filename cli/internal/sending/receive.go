@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 	"time"
 
@@ -146,6 +147,13 @@ func ReceiveCode(con *console.Console, cmd *cobra.Command, code string, f Downlo
 		return err
 	}
 	return console.WithOtherNameHint(err, cmd, code, req.Target)
+}
+
+// treatOutputAsDir makes -o mean a directory, for a command that does not know yet how many files will arrive.
+func (f *DownloadFlags) treatOutputAsDir() {
+	if f.Output != "" && f.Output != console.ToStdout && !os.IsPathSeparator(f.Output[len(f.Output)-1]) {
+		f.Output += string(os.PathSeparator)
+	}
 }
 
 func (f *DownloadFlags) makeRequest(cmd *cobra.Command) (req jobs.ReceiveRequest, err error) {

@@ -69,10 +69,10 @@ If several publishers use a name, your earlier choice counts first, then groups,
 then contacts, then strangers. If they still disagree, you choose.
 
 With -o DIR a folder is saved as DIR, or inside DIR if that exists. -o DIR/
-makes the folder. Your earlier copy of a folder is updated, and your edits in it
-stay. If something else has the name, get offers another one. A download by a
-code is saved beside your copy, as in photos (2); with --force it updates that
-copy.
+makes the folder, and so does a code with several files. Your earlier copy of a
+folder is updated, and your edits in it stay. If something else has the name,
+get offers another one. A download by a code is saved beside your copy, as in
+photos (2); with --force it updates that copy.
 
 If some files of a folder can't be saved, they are listed, the others are saved,
 and the exit code is 12.`,
