@@ -5,9 +5,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/p2pshare/p2pshare/cli/e2e/lab"
 )
@@ -17,6 +19,8 @@ type image struct {
 	env  []string
 	user string
 	args []string // the program and its arguments
+
+	systemFiles [][2]string // source and target of the files that it takes from Debian
 }
 
 func readImage(t *testing.T) (i image) {
@@ -30,6 +34,10 @@ func readImage(t *testing.T) (i image) {
 		switch instruction {
 		case "ENV":
 			i.env = append(i.env, strings.Fields(rest)...)
+		case "COPY":
+			if words := strings.Fields(rest); words[0] == "--from=build" && words[1] != "/image" {
+				i.systemFiles = append(i.systemFiles, [2]string(words[1:]))
+			}
 		case "USER":
 			i.user = rest
 		case "ENTRYPOINT", "CMD":
@@ -91,6 +99,11 @@ func TestProgramRunsInEmptyRoot(t *testing.T) {
 		}
 	}
 
+	t.Run("time zone", func(t *testing.T) {
+		copySystemFiles(t, network, i, root)
+		checkTimeZone(t, within([]string{"TZ=Asia/Kolkata"}, "send", "--text", "hello", "--background", "--json=false"))
+	})
+
 	// Missing files must be reported.
 	for _, c := range []struct {
 		env, want string
@@ -104,4 +117,36 @@ func TestProgramRunsInEmptyRoot(t *testing.T) {
 			t.Errorf("%v with %s: %v, want %s in\n%s", c.args, c.env, err, c.want, out)
 		}
 	}
+}
+
+// copySystemFiles takes the files of this machine for those of the image's first stage.
+func copySystemFiles(t *testing.T, network *lab.Network, i image, root string) {
+	t.Helper()
+	for _, paths := range i.systemFiles {
+		source, target := paths[0], root+paths[1]
+		if _, err := os.Stat(source); err != nil {
+			t.Skipf("this machine is not like Debian: %v", err)
+		}
+
+		lab.NoError(t, os.MkdirAll(filepath.Dir(target), 0o755))
+		network.Run("cp", "-a", source, target)
+	}
+}
+
+// checkTimeZone runs a send whose code lasts an hour, and which must print that time for India.
+func checkTimeZone(t *testing.T, send *exec.Cmd) {
+	t.Helper()
+	out, err := send.CombinedOutput()
+	until := regexp.MustCompile(`until .*?(\d\d:\d\d)`).FindSubmatch(out)
+	if err != nil || until == nil {
+		t.Fatalf("send: %v\n%s", err, out)
+	}
+
+	end := time.Now().Add(time.Hour).In(time.FixedZone("India", 5*3600+1800))
+	for early := time.Duration(0); early < time.Hour; early += time.Minute {
+		if end.Add(time.Minute-early).Format("15:04") == string(until[1]) {
+			return
+		}
+	}
+	t.Errorf("send prints %q, want about %s", until[0], end.Format("15:04"))
 }

@@ -1,4 +1,4 @@
-# An image of the program, with the licences of all that is linked into it, and nothing else.
+# An image of the program, with the licences of all that is linked into it, certificates and time zones, and nothing else.
 # In the root of the repository:
 #
 #	docker build -f cli/release/Dockerfile -t p2pshare .
@@ -14,6 +14,8 @@ RUN go run ./cli/release -version "$VERSION" -only "linux/$(go env GOARCH)" -o /
 FROM scratch
 COPY --from=build /image /
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
+# The package time/tzdata would not do, because the TOML library reads the local zone before that package is initialized.
+COPY --from=build /usr/share/zoneinfo /usr/share/zoneinfo
 ENV P2PSHARE_HOME=/data/home P2PSHARE_FOLDER=/data/files TMPDIR=/data
 ENV P2PSHARE_LISTEN=/ip4/0.0.0.0/tcp/4001,/ip4/0.0.0.0/udp/4001/quic-v1,/ip6/::/tcp/4001,/ip6/::/udp/4001/quic-v1
 USER 65532:65532
