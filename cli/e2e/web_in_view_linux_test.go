@@ -26,12 +26,12 @@ func TestCrowdedFirstPage(t *testing.T) {
 	for i := range 3 {
 		name := fmt.Sprint("Trip ", i+1)
 		w.ann.chooseFiles("Link", w.ann.write(t, 1000, name+".pdf"))
-		w.ann.at(name).sees("Show QR code")
+		w.ann.at(name).seesQRAtOnce()
 		w.bob.peer.StartSend(t, "--to", w.ann.daemon.ID(), w.bob.write(t, 1000, fmt.Sprint("offer", i, ".pdf")))
 	}
 	w.b.Await("three offers", `document.querySelectorAll('#inbox li').length === 3`)
 	w.ann.check("crowded")
-	w.ann.press("Show QR code")
+	w.ann.enlargeQR()
 	w.ann.check("qr")
 	w.ann.press("Close")
 	for _, look := range []appearance{appearances[1], narrow} {
@@ -56,7 +56,7 @@ func (w *household) readNearby(t *testing.T) {
 	for _, name := range []string{"song.mp3", "talk.pdf", "map.pdf"} {
 		w.bob.peer.Must(t, "add", w.bob.write(t, 1000, name))
 	}
-	w.b.Await("the last share at the end of the page", `scrollTo(0, 9999), `+uncovered+`(document.querySelector('#nearby li:nth-child(3) button'))`)
+	w.b.Await("the last share, without scrolling", `scrollTo(0, 0), `+uncovered+`(document.querySelector('#nearby li:nth-child(3) button'))`)
 	w.ann.check("nearby")
 }
 

@@ -137,12 +137,12 @@ func TestSendOnThePage(t *testing.T) {
 	b.CheckNoProblems()
 }
 
-// scanQR opens and closes the QR code of a list's first row by keyboard, and returns its link.
+// scanQR enlarges the QR code of a list's first row by keyboard, and returns its link.
 func scanQR(b *lab.Chromium, list string) (link string) {
 	b.T.Helper()
 	opener := `document.querySelector('` + list + ` [aria-haspopup=dialog]')`
 	b.Must("Page.bringToFront", nil, nil)
-	b.Await("a button in place of the QR code", opener+` && !document.querySelector('main img.qr')`)
+	b.Await("the QR code in the row", opener+`?.querySelector('img.qr').naturalWidth > 0`)
 	b.Run(opener + `.focus()`)
 	b.Press("Enter")
 	b.Await("the dialog, with the focus", `document.activeElement.closest('dialog:modal')?.querySelector('img.qr').naturalWidth > 0`)

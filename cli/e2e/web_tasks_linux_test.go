@@ -157,8 +157,8 @@ func (w *household) giveToPhone(t *testing.T) {
 	w.ann.check("first")
 	w.ann.chooseFiles("Choose files…", photo)
 	w.ann.press("Link")
-	w.ann.seesAtOnce("Show QR code")
-	w.ann.press("Show QR code") // the delivery must close the dialog
+	w.ann.seesQRAtOnce()
+	w.ann.enlargeQR() // the delivery must close the dialog
 	w.ann.sees("Scan this with a phone’s camera, or open the link on any device of this network.")
 	w.ann.check("link-for-phone")
 	downloads := t.TempDir()
@@ -174,8 +174,8 @@ func (w *household) giveToPhone(t *testing.T) {
 func (w *household) getFromPhone(t *testing.T) {
 	photos := []string{w.bob.write(t, 100*lab.KiB, "cake.jpg"), w.bob.write(t, 100*lab.KiB, "candles.jpg")}
 	w.ann.press("Get files from a phone or browser")
-	w.ann.seesAtOnce("Show QR code")
-	w.ann.press("Show QR code")
+	w.ann.seesQRAtOnce()
+	w.ann.enlargeQR()
 	w.ann.sees("Scan this with a phone’s camera, or send*")
 	w.ann.press("Close")
 	w.ann.check("ask")

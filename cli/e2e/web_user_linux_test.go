@@ -251,6 +251,17 @@ func (u *user) seesAtOnce(english string) {
 	u.turn().Await(english+" on the screen, at "+u.within, uncovered+`(`+u.lookUp("main *", u.translate(english))+`)`)
 }
 
+// seesQRAtOnce waits until the QR code of a link is drawn, and is on the screen without scrolling.
+func (u *user) seesQRAtOnce() {
+	u.b.T.Helper()
+	u.turn().Await("a QR code at "+u.within, `(e => e?.naturalWidth > 0 && `+uncovered+`(e))(`+u.lookUp("main img.qr", "")+`)`)
+}
+
+func (u *user) enlargeQR() {
+	u.b.T.Helper()
+	u.click("that shows a QR code", u.lookUp("button:has(img.qr)", ""))
+}
+
 // misses waits until no dialog is open, and a text is not on the page.
 func (u *user) misses(english string) {
 	u.b.T.Helper()

@@ -55,7 +55,7 @@ function makeRow(o) {
       end.hidden = locked
       lifter.update(o)
       if (locked || !o.web_link) give.replaceChildren()
-      else if (!give.childElementCount) give.append(showLink(o.link || o.web_link))
+      else if (!give.childElementCount) give.append(...showLink(o.link || o.web_link))
     },
   }
 }
@@ -67,9 +67,11 @@ function listStates(o) {
   return [saidIn(o, 'problem'), o.tries && t.wrongCodes(o.tries), describeUses(o)].filter(Boolean)
 }
 
-/** @type {(link: string) => HTMLElement} */
-const showLink = link => h('div', {},
-  h('p', {}, t.savesWithoutAsking),
-  field(link, t.pageLink),
-  link.startsWith('http:') && h('p', { class: 'quiet' }, t.linkOnlyNearby),
-  h('p', { class: 'row' }, makeQRButton(t.filesForYou, link, t.sendHere)))
+/** @type {(link: string) => HTMLElement[]} */
+const showLink = link => [
+  makeQRButton(t.filesForYou, link, t.sendHere),
+  h('div', {},
+    h('p', {}, t.savesWithoutAsking),
+    field(link, t.pageLink),
+    link.startsWith('http:') && h('p', { class: 'quiet' }, t.linkOnlyNearby)),
+].filter(Boolean)

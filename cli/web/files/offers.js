@@ -258,10 +258,12 @@ const showCode = (o, other) => h('div', { class: 'give' },
   h('div', {}, h('p', { class: 'code' }, o.code), h('p', { class: 'row' }, copier(o.code, t.codeCopied, t.copyCode), other)),
   h('div', {}, h('p', {}, t.tellCode), !o.sealed && codeReach()))
 
-const showLink = (o, other) => h('div', { class: 'give' }, h('div', {},
-  o.link && [field(o.link, t.browserLink), h('p', { class: 'quiet' }, t.linkOnlyNearby)],
-  o.web_link && anyBrowser(o.web_link, t.opensOnce),
-  h('p', { class: 'row' }, makeQRButton(title(o), o.link ?? o.web_link, o.link ? t.scanToGet : t.opensOnce), other)))
+const showLink = (o, other) => h('div', { class: 'give' },
+  makeQRButton(title(o), o.link ?? o.web_link, o.link ? t.scanToGet : t.opensOnce),
+  h('div', {},
+    o.link && [field(o.link, t.browserLink), h('p', { class: 'quiet' }, t.linkOnlyNearby)],
+    o.web_link && anyBrowser(o.web_link, t.opensOnce),
+    h('p', { class: 'row' }, other)))
 
 /**
  * Returns the size of an offer without the files that repeat behind symbolic links.

@@ -1,4 +1,4 @@
-// The dialog with the QR code of a row's link.
+// The QR code of a row's link, and the dialog that enlarges it.
 
 import { $, button, h, show } from './dom.js'
 import { t } from './lang.js'
@@ -8,16 +8,16 @@ import { field, fitsQR, picture } from './links.js'
 let last
 
 /**
- * makeQRButton returns nothing if the link is too long for a QR code.
+ * makeQRButton returns the QR code as a button, or nothing if the link is too long for one.
  * @type {(name: string, link: string, explanation: string) => HTMLElement | undefined}
  */
 export function makeQRButton(name, link, explanation) {
   if (!fitsQR(link)) return
-  const opener = button(t.showQR, t.onThing(t.showQR, name), () => {
+  const opener = button(picture(link, t.phoneQR), t.onThing(t.enlargeQR, name), () => {
     last = { opener, image: picture(link, t.phoneQR) }
     show(name, last.image, h('p', {}, explanation), field(link, t.browserLink))
   })
-  return Object.assign(opener, { className: 'main', ariaHasPopup: 'dialog' })
+  return Object.assign(opener, { className: 'qr-button', title: t.enlargeQR, ariaHasPopup: 'dialog' })
 }
 
 /** @type {() => void} closeEndedQR closes the dialog if its link has left the page, because it then works no more. */
