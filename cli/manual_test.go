@@ -73,15 +73,16 @@ func TestManualLinksAreValid(t *testing.T) {
 func TestReadmeGroupsThePagesAsHelpDoes(t *testing.T) {
 	_, table, _ := strings.Cut(documents(t)["../README.md"], "\n## Manual\n")
 	for _, part := range manual.Parts() {
-		title := "**" + part.Title + "**"
+		var links []string
 		for _, topic := range part.Topics {
-			row := title + " | [" + topic + "](cli/manual/" + topic + ".md)"
-			var found bool
-			_, table, found = strings.Cut(table, row)
-			if !found {
-				t.Fatalf("the README's table of pages lacks this row, or has it in another place: %s", row)
-			}
-			title = "|" // an empty cell
+			links = append(links, "["+topic+"](cli/manual/"+topic+".md)")
+		}
+
+		row := "| **" + part.Title + "** | " + strings.Join(links, ", ")
+		var found bool
+		_, table, found = strings.Cut(table, row)
+		if !found {
+			t.Fatalf("the README's table of pages lacks this row, or has it in another place: %s", row)
 		}
 	}
 }

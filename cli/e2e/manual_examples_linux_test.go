@@ -35,10 +35,13 @@ func TestExamplesOfTheManual(t *testing.T) {
 	if err != nil || len(paths) == 0 {
 		t.Fatal("no pages", err)
 	}
-	for _, path := range append(paths, "../../README.md") {
+	for _, path := range append(paths, readmePath) {
 		examples, err := readExamples(path)
 		if err != nil {
 			t.Fatal(err)
+		}
+		if path == readmePath {
+			examples = append(examples, readPastedBlocks(t)...)
 		}
 		examples = slices.DeleteFunc(examples, func(e example) bool { return e.person == "" })
 		topic := strings.TrimSuffix(filepath.Base(path), ".md")
@@ -237,6 +240,7 @@ func (s *shell) play(t *testing.T, e example, real placeholders) {
 		s.Await(t, n, daemonReady)
 		return
 	}
+	commands := strings.Count(e.command, "\n") + 1
 	text := ""
 	ended := false
 	answered := false
@@ -246,7 +250,7 @@ func (s *shell) play(t *testing.T, e example, real placeholders) {
 	for {
 		raw, more := s.Shown.After(n)
 		text = strings.ReplaceAll(plainText(raw), s.home, "/home/"+e.person)
-		ended = strings.Contains(text, shellPrompt) // a daemon in the background may print after it
+		ended = strings.Count(text, shellPrompt) >= commands // a daemon in the background may print after it
 		shown = real.match(e.output, text)
 		serving := len(e.output) > 0 || strings.Contains(text, "Ctrl-C")
 		if shown == len(e.output) && (ended || serving) {
@@ -296,9 +300,9 @@ const weekdays = `\b(?:Mon|Tues?|Wed(?:nes)?|Thu(?:rs)?|Fri|Sat(?:ur)?|Sun)(?:da
 
 var (
 	// changing matches the parts of a line that differ in each run.
-	changing = regexp.MustCompile(`p2pshare(?:-[a-z]+-|:)[^\s…]+…?|/ip[46]/[^\s…]+…?|12D3KooW\w*…?|(?:b3:)?\b[0-9a-f]{8,64}\b…?|\b\d{4}(?:(?:-[a-z]+){3}){1,2}\b|…|\d+(?:[.,:]\d+)*(?: (?:[KMGT]?i?B|ms|s|min|h)\b)?|` + weekdays)
+	changing = regexp.MustCompile(`203\.0\.113\.\d+:\d+|p2pshare(?:-[a-z]+-|:)[^\s…]+…?|/ip[46]/[^\s…]+…?|12D3KooW\w*…?|(?:b3:)?\b[0-9a-f]{8,64}\b…?|\b\d{4}(?:(?:-[a-z]+){3}){1,2}\b|…|\d+(?:[.,:]\d+)*(?: (?:[KMGT]?i?B|ms|s|min|h)\b)?|` + weekdays)
 	weekday  = regexp.MustCompile(weekdays)
-	secret   = regexp.MustCompile(`^(?:p2pshare|/ip|12D3|b3:|[0-9a-f]{8}|\d{4}-[a-z])`)
+	secret   = regexp.MustCompile(`^(?:203\.0\.113\.|p2pshare|/ip|12D3|b3:|[0-9a-f]{8}|\d{4}-[a-z])`)
 )
 
 func (p placeholders) replace(command string) string {

@@ -76,15 +76,11 @@ var sentLine = regexp.MustCompile(`sent.* to .*\n`)
 // readFirstScreen returns the README's two commands, and the line that the first one prints after the second.
 func readFirstScreen(t *testing.T) (add, get example, sent string) {
 	t.Helper()
-	all, err := readExamples(readmePath)
-	if err != nil {
-		t.Fatal(err)
-	}
 	text, err := os.ReadFile(readmePath)
 	if err != nil {
 		t.Fatal(err)
 	}
-	all = slices.DeleteFunc(all, func(e example) bool { return e.section != "Install, run and test" })
+	all := slices.DeleteFunc(readPastedBlocks(t), func(e example) bool { return e.section != "Try it on one computer" })
 	sent = strings.Trim(regexp.MustCompile("`sent [^`]+`").FindString(string(text)), "`")
 	if len(all) != 2 || sent == "" {
 		t.Fatalf("the first screen has the commands %v and the line %q, want add, get and sent", all, sent)
