@@ -88,6 +88,7 @@ func (w *household) dropOnDevice(t *testing.T) {
 	for i := range 40 {
 		ann.write(t, 1e6, "Concert", fmt.Sprint(i, ".mp3"))
 	}
+	w.bob.peer.Must(t, "add", w.bob.write(t, 4e6, "talk.mp4"))
 	ann.peer.LimitUploads(t, "600K")
 	ann.dropFiles("bob-pc", ann.path("Concert"))
 	w.bob.seesMatch(`sends you Concert$`)
@@ -96,8 +97,10 @@ func (w *household) dropOnDevice(t *testing.T) {
 	ann.fill("Or write a message", " ")
 	w.bob.press("Accept")
 	ann.at("Concert").seesMatch(`^([5-9]\.\d|\d\d) MiB of 38 MiB · .+/s · .+ left$`)
+	ann.at("talk.mp4").seesAtOnce("from bob-pc")
 	w.b.Run(`document.activeElement.blur()`)
 	ann.check("send")
+	w.bob.peer.Must(t, "rm", "talk.mp4")
 	ann.peer.LimitUploads(t, "0")
 	ann.at("Concert").seesAtOnce("Delivered to {}")
 	lab.CheckSameFile(t, ann.path("Concert", "39.mp3"), w.bob.path("p2pshare", "Concert", "39.mp3"))
