@@ -263,10 +263,12 @@ func (s *Server) downloadOfferForClient(ctx context.Context, out *api.Stream, re
 
 // makeTargetDir creates the target of a request as the directory for the count items of an offer.
 func (s *Server) makeTargetDir(req ReceiveRequest, count int) error {
-	info, err := os.Stat(req.Target)
-	isFile := err == nil && !info.IsDir()
-	if req.Stream || isFile {
-		return fault.Errorf(fault.Refused, "%d things can't be saved as one file", count).WithHint("name a folder: -o DIR")
+	if req.Stream {
+		return fault.Errorf(fault.Refused, "%d things can't be written as one file", count).WithHint("name a folder: -o DIR")
+	}
+	if info, err := os.Stat(req.Target); err == nil && !info.IsDir() {
+		return fault.Errorf(fault.Refused, "%s is a file, so %d things can't be saved in it", share.Escape(req.Target), count).
+			WithHint("name a folder: -o DIR")
 	}
 
 	if err := s.cfg.Library.CheckMounted(req.Target); err != nil {

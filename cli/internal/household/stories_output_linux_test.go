@@ -12,7 +12,7 @@ func TestSeveralFilesOfACodeGetANewFolder(t *testing.T) {
 		w.saveFile(bob, "notes", "mine")
 		code := w.awaitText(w.launch(ann, "send a.txt b.txt --no-link --json"), `"code":"([^"]+)"`)
 
-		w.expect(bob, exitRefused, "get -o notes "+code, "2 things can't be saved as one file")
+		w.expect(bob, exitRefused, "get -o notes "+code, "notes is a file, so 2 things can't be saved in it")
 		w.expectText(bob, "notes", "mine")
 
 		w.expect(bob, exitDone, "get -o inbox "+code)
@@ -29,6 +29,28 @@ func TestTheOnlyFileOfACodeGetsTheNewName(t *testing.T) {
 
 		w.expect(bob, exitDone, "get -o b.txt "+code)
 		w.expectText(bob, "b.txt", "first")
+	})
+}
+
+func TestATextIsPrintedWhateverTheOutputIs(t *testing.T) {
+	tellStory(t, func(w *world) {
+		ann, bob := w.addServer("ann"), w.addServer("bob")
+		for output, want := range map[string]string{"inbox": "inbox was not written", "-": "hello"} {
+			code := w.awaitText(w.launch(ann, "send --text hello --no-link --json"), `"code":"([^"]+)"`)
+			w.expect(bob, exitDone, "get -o "+output+" "+code, "^hello$", want)
+		}
+	})
+}
+
+func TestADownloadInTheBackgroundGetsANewFolder(t *testing.T) {
+	tellStory(t, func(w *world) {
+		ann, bob := w.addServer("ann"), w.addServer("bob")
+		w.saveFile(ann, "a.txt", "first")
+		send := w.launch(ann, "send a.txt --no-link --json")
+
+		w.expect(bob, exitDone, "get --background -o inbox "+w.awaitText(send, `"code":"([^"]+)"`))
+		w.awaitEnd(send)
+		w.expectText(bob, "inbox/a.txt", "first")
 	})
 }
 

@@ -42,7 +42,7 @@ func runReceiveOffers(con *console.Console, cmd *cobra.Command, f receiveFlags) 
 	if f.Background {
 		return console.UsageError(cmd, "--background needs a CODE; a daemon receives what is sent to this device automatically")
 	}
-	if req.Stream {
+	if req.Stream || req.Target != "" {
 		return console.UsageError(cmd, "-o %s is not a folder, and the names of the files are not known yet", osfile.Quote(f.Output))
 	}
 	ctx, cancel := connect.WithTimeout(cmd.Context(), s.Timeout)

@@ -2,8 +2,10 @@ package sending
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"strings"
 	"time"
@@ -112,6 +114,9 @@ func ReceiveCode(con *console.Console, cmd *cobra.Command, code string, f Downlo
 	if err != nil {
 		return err
 	}
+	if f.Background {
+		f.treatOutputAsDir()
+	}
 	undo, err := console.MakeOutputDir(s.Home, f.Output)
 	if err != nil {
 		return err
@@ -149,9 +154,12 @@ func ReceiveCode(con *console.Console, cmd *cobra.Command, code string, f Downlo
 	return console.WithOtherNameHint(err, cmd, code, req.Target)
 }
 
-// treatOutputAsDir makes -o mean a directory, for a command that does not know yet how many files will arrive.
+// treatOutputAsDir makes a new path after -o mean a directory, for a command that does not know yet how many files will arrive.
 func (f *DownloadFlags) treatOutputAsDir() {
-	if f.Output != "" && f.Output != console.ToStdout && !os.IsPathSeparator(f.Output[len(f.Output)-1]) {
+	if f.Output == "" || f.Output == console.ToStdout {
+		return
+	}
+	if _, err := os.Lstat(f.Output); errors.Is(err, fs.ErrNotExist) {
 		f.Output += string(os.PathSeparator)
 	}
 }
@@ -194,6 +202,9 @@ func receiveOffer(ctx context.Context, con *console.Console, s *config.Settings,
 		return console.WithResumeHint(err, req.Stream)
 	}
 	show.printReceived(received)
+	if received.Items == 0 && req.Target != "" {
+		con.PrintNote("only this text was sent, so %s was not written", share.Escape(req.Target))
+	}
 	if mayAsk && req.Dir != "" && show.saved != nil {
 		return askToReplace(ctx, con, show.saved, show.onlyName)
 	}
@@ -259,7 +270,7 @@ func (r *receivePrinter) printReceived(received *api.Received) {
 	case r.stream && con.JSON:
 	case con.JSON:
 		con.EmitJSON(received)
-	case r.stream && r.text != "":
+	case r.stream && r.text != "" && received.Items > 0: // stdout has the file
 		fmt.Fprintln(con.IO.Err, escapeIfTerminal(con.IO.Err, r.text))
 	default:
 		printReceivedText(con, r.text)

@@ -40,7 +40,7 @@ func requestFiles(con *console.Console, cmd *cobra.Command, args []string, f rec
 	if err != nil {
 		return console.ExplainUnmountedTarget(s.Home, f.Output, err)
 	}
-	if req.Stream {
+	if req.Dir == "" {
 		return console.UsageError(cmd, "-o %s is not a folder, and the names of the files are not known yet", osfile.Quote(f.Output))
 	}
 	req.AskRequest = f.AskRequest
