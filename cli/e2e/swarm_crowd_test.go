@@ -113,16 +113,36 @@ func TestSwarmKeepsAFinishedGetUntilCtrlC(t *testing.T) {
 	stays := s.receivers[0]
 	other := s.receivers[1]
 	s.startAdd()
-	stays.command = s.start(stays, "get", swarmData, "--max-up", "16K")
+	stays.command = s.start(stays, "get", swarmData, "--max-up", "96KB")
 	other.command = s.start(other, "get", swarmData, "--max-up", "128KB")
 	s.awaitLeave()
 	s.sharer.daemon.End(t, os.Kill)
+	stays.LimitUploads(t, "16K")
 
 	stays.command.AwaitLine(t, 0, lab.CommandMax, stayingNote)
 	if code := stays.command.End(t, os.Interrupt); code != 0 {
 		t.Errorf("Ctrl-C gives exit code %d:\n%s", code, stays.command.Stderr)
 	}
 	s.compareAt(swarmData)(stays)
+}
+
+// The fast device will stay for a minute, in which its uplink carries less than 2 MB.
+func TestSwarmNeedsTheSharerIfTheOnlyHolderIsTooSlow(t *testing.T) {
+	t.Parallel()
+	const size = 6e6
+	s := newSwarm(t, swarmPlan{topology: (*lab.Network).Classroom, receivers: 2, sharerMegabits: 8, bytes: size, split: equalFiles(1)})
+	fast := s.receivers[0]
+	slow := s.receivers[1]
+	s.startAdd()
+	fast.command = s.start(fast, "get", swarmData, "--max-up", "30KB", "--max-down", "700KB")
+	slow.command = s.start(slow, "get", swarmData, "--max-down", "300KB", "--max-up", "100KB")
+
+	s.awaitCrowd("one whole copy", func(e lab.Event) bool {
+		if e["can_leave"] == true && size-e.Number("slowest") > 2e6 {
+			t.Errorf("the sharer is told that she can leave: %v", e)
+		}
+		return e.Number("have") >= 1
+	})
 }
 
 func TestSwarmWithAWholeCopyAtADaemonNeedsNobodyElse(t *testing.T) {

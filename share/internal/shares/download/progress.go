@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
@@ -28,10 +29,13 @@ func (d *Download) beginReports(ctx context.Context) {
 	seedsAfterwards := d.seedsAfterwards()
 	timeout, hasTimeout := fetch.SearchDeadline(ctx) // shortly before the command's
 
-	d.sources.BeginReports(ctx, d.share, func() wire.Progress {
+	d.sources.BeginReports(ctx, d.share, func(source peer.ID) wire.Progress {
 		elapsed := time.Since(began)
-		done, needs := d.estimateRest(elapsed)
-		progress := wire.Progress{Bytes: done, Needs: countSeconds(needs), Serves: seedsAfterwards}
+		done, total := d.Meter.CountBytes()
+		fetched := d.sources.FetchedBytes()
+		needs := estimateTime(total-done, fetched, elapsed)
+		needsWithoutSource := estimateTime(total-done, fetched-d.sources.FetchedBytesFrom(source), elapsed)
+		progress := wire.Progress{Bytes: done, Needs: countSeconds(needsWithoutSource), Serves: seedsAfterwards}
 
 		lasts := needs + limitStay(elapsed+needs)
 		if hasTimeout {
@@ -46,15 +50,13 @@ func (d *Download) beginReports(ctx context.Context) {
 	})
 }
 
-// estimateRest returns the verified bytes, and the time that the others need at the rate so far. That time is 0 if it is unknown.
-func (d *Download) estimateRest(elapsed time.Duration) (done int64, needs time.Duration) {
-	done, total := d.Meter.CountBytes()
-	fetched := d.sources.FetchedBytes()
-	if fetched == 0 {
-		return done, 0
+// estimateTime returns how long the missing bytes take, at the rate of the fetched ones. It returns 0 if that is unknown.
+func estimateTime(missing, fetched int64, elapsed time.Duration) time.Duration {
+	if fetched <= 0 {
+		return 0
 	}
-	estimate := float64(elapsed) * float64(total-done) / float64(fetched)
-	return done, max(time.Duration(min(estimate, float64(needsMax))), time.Second)
+	estimate := float64(elapsed) * float64(missing) / float64(fetched)
+	return max(time.Duration(min(estimate, float64(needsMax))), time.Second)
 }
 
 func countSeconds(d time.Duration) int64 { return int64(math.Ceil(d.Seconds())) }

@@ -24,7 +24,7 @@ const (
 
 	// silenceMax is how long a device counts as being there after its last report.
 	silenceMax = 3 * wire.ProgressEvery
-	// slowdown is how many times as long the downloads may take without this peer.
+	// slowdown is how many times as long the downloads may take as they estimate.
 	slowdown = 2
 )
 
@@ -257,7 +257,7 @@ func (c *crowd) listWaiting() (waiting []peer.ID) {
 	return waiting
 }
 
-// estimateSecondsLeft returns how long the slowest download needs. The caller holds crowds.mu.
+// estimateSecondsLeft returns how long the slowest download needs without this peer. The caller holds crowds.mu.
 func (c *crowd) estimateSecondsLeft() (seconds int64) {
 	for _, r := range c.receivers {
 		switch {

@@ -23,7 +23,7 @@ type reporter struct {
 	ctx      context.Context // outlasts the download, because one that is cancelled reports that too
 	cancel   context.CancelFunc
 	share    wire.ShareRef
-	describe func() wire.Progress
+	describe func(source peer.ID) wire.Progress
 
 	streams    sync.WaitGroup
 	ending     chan struct{} // closed, with SourceSet.mu, when last is set
@@ -32,7 +32,7 @@ type reporter struct {
 }
 
 // BeginReports sends the results of describe to the sources, until the caller calls EndReports. Only the first call has an effect.
-func (ss *SourceSet) BeginReports(download context.Context, share wire.ShareRef, describe func() wire.Progress) {
+func (ss *SourceSet) BeginReports(download context.Context, share wire.ShareRef, describe func(source peer.ID) wire.Progress) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(download))
 	rp := &reporter{ctx: ctx, cancel: cancel, share: share, describe: describe, ending: make(chan struct{})}
 
@@ -99,7 +99,7 @@ func (rp *reporter) reportUntilEnd(e *Engine, r *Remote) wire.Stay {
 	}
 	defer stream.close()
 
-	for tick := time.Tick(wire.ProgressEvery); stream.send(rp.describe()) == nil; {
+	for tick := time.Tick(wire.ProgressEvery); stream.send(rp.describe(r.id)) == nil; {
 		select {
 		case <-tick:
 		case <-rp.ending:

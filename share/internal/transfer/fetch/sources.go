@@ -254,6 +254,17 @@ func (ss *SourceSet) FetchedBytes() (bytes int64) {
 	return bytes
 }
 
+// FetchedBytesFrom returns the part of FetchedBytes that one peer has sent.
+func (ss *SourceSet) FetchedBytesFrom(p peer.ID) (bytes int64) {
+	stats, _, _ := ss.Report()
+	for _, s := range stats {
+		if s.Peer == p && s.Via != report.ViaLocal {
+			bytes += s.Bytes
+		}
+	}
+	return bytes
+}
+
 // Close closes all sources and waits for searches and dials. The caller must first end their context.
 func (ss *SourceSet) Close() {
 	ss.mu.Lock()

@@ -17,7 +17,7 @@ const ProgressEvery = time.Second
 // Progress is only the word of the download.
 type Progress struct {
 	Bytes int64 `json:"bytes,omitempty"`   // verified so far
-	Needs int64 `json:"needs_s,omitempty"` // seconds until the end, at the rate so far; 0: unknown
+	Needs int64 `json:"needs_s,omitempty"` // seconds until the end, at the rate so far of the other sources; 0: unknown
 	// Serves is true if the other downloads can get groups from this peer. At the end, it means that the peer keeps seeding.
 	Serves bool   `json:"serves,omitempty"`
 	Lasts  int64  `json:"lasts_s,omitempty"` // seconds for which it serves at most; 0: no limit
