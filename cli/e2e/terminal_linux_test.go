@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -101,8 +102,10 @@ func TestTerminalAddAndGetAreBrief(t *testing.T) {
 	checkScreen(t, startStyled(t, bob, "trust", "ann", "--as", "anna"), `any device can pose as "ann"`, `trusted +12D3KooW\w{44} is anna`)
 }
 
-// checkSixRows waits for the end of a command, and checks the rows that stay on its terminal, without those of a QR code: at most
-// six, none wider than 80 columns, and no long ID. All of them together must match the pattern.
+var crowdRow = regexp.MustCompile(`^\S+: \d+ of \d+ ha(s|ve) it$`)
+
+// checkSixRows waits for the end of a command, and checks the rows that stay on its terminal, without those of a QR code or a
+// crowd: at most six, none wider than 80 columns, and no long ID. Together they must match the pattern.
 func checkSixRows(t *testing.T, term *lab.Terminal, wantCode int, pattern string) {
 	t.Helper()
 	code := term.End()
@@ -115,6 +118,8 @@ func checkSixRows(t *testing.T, term *lab.Terminal, wantCode int, pattern string
 			rows = append(rows, strings.TrimPrefix(plainText(row[strings.LastIndex(row, "\r")+1:]), "^C"))
 		}
 	}
+	rows = slices.DeleteFunc(rows, crowdRow.MatchString)
+
 	text := strings.Join(rows, "\n")
 	isCrowded := len(rows) > 6 || regexp.MustCompile(`.{81}|\w{52}`).MatchString(text)
 	if code != wantCode || isCrowded || !regexp.MustCompile(pattern).MatchString(text) {
