@@ -198,7 +198,7 @@ func TestFloodOfBeaconsIsHarmless(t *testing.T) {
 	a := ann.Serve(t, "daemon")
 	flood.Await(t, "a beacon", func(e lab.Event) bool { return e.Text("event") == "captured" })
 
-	before := a.Memory(t)
+	before := a.StatusBytes(t, "RssAnon")
 	if _, err := io.WriteString(stdin, fmt.Sprintf("10.77.0.1:%d\n", lanPort)); err != nil {
 		t.Fatal(err)
 	}
@@ -207,12 +207,22 @@ func TestFloodOfBeaconsIsHarmless(t *testing.T) {
 	isSeen := a.AwaitNeighbor(t, b).Sub(b.Started)
 	sees := b.AwaitNeighbor(t, a).Sub(b.Started)
 	over := flood.Await(t, "the end of the flood", func(e lab.Event) bool { return e.Text("event") == "flooded" })
-	grown := a.Memory(t) - before
+	grown := a.StatusBytes(t, "RssAnon") - before
 	t.Logf("%d datagrams in %.2f s; new neighbor seen after %v, sees after %v; grown from %d KiB by %d KiB",
 		floodCount, over["seconds"], isSeen, sees, before>>10, grown>>10)
-	if grown > 10*lab.MiB {
-		t.Errorf("the resident set has grown by %d KiB, want at most 10 MiB", grown>>10)
+
+	const keptMax = 10 * lab.MiB
+	const garbageMax = 24 * lab.MiB // of a busy program, which returns it some seconds later
+	if grown > keptMax+garbageMax {
+		t.Errorf("the memory has grown by %d KiB during the flood", grown>>10)
 	}
+	for deadline := time.Now().Add(lab.CommandMax); grown > keptMax; grown = a.StatusBytes(t, "RssAnon") - before {
+		if time.Now().After(deadline) {
+			t.Fatalf("the flood has left %d KiB behind, want at most 10 MiB", grown>>10)
+		}
+		lab.Pause(t.Context(), lab.LookEvery)
+	}
+
 	// The peer must become idle again: within a few seconds, one second must use at most 3 ticks.
 	const soon = 10
 	var used []time.Duration
