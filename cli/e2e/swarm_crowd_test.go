@@ -50,7 +50,7 @@ const stayingNote = "staying for up to"
 
 func TestSwarmFinishesIfTheSharerLeavesWhenHerScreenAllowsIt(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(testset.Count(1, 3, 20)) {
+	for seed := range uint64(testset.Count(1, 3, 30)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			random := rand.New(rand.NewPCG(seed, 0))
