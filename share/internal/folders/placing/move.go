@@ -1,6 +1,7 @@
 package placing
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -29,7 +30,7 @@ func (openError) Is(target error) bool { return target == ErrBusy }
 // placeFile moves a complete file to its target. An old file at the target is moved to the directory for
 // old versions. The new file gets the permissions of the old one. Without one, a download gets those that its directory passes on.
 func (b *Batch) placeFile(ctx context.Context, from string, t *Target, outboard *content.Outboard, origin catalog.Origin) error {
-	var model *disk.FileProperties
+	var replaced, inherited *disk.FileProperties
 	var present *Source
 	if s := b.Leaving[t.Local]; s != nil {
 		if err := b.CheckUnedited(ctx, s); err != nil {
@@ -40,20 +41,20 @@ func (b *Batch) placeFile(ctx context.Context, from string, t *Target, outboard 
 		} else if isPresent {
 			present = s
 		}
-		model = s.replaced
+		replaced = s.replaced
 	}
 	if err := b.MakeDir(path.Dir(t.Local)); err != nil {
 		return err
 	}
-	if model == nil && strings.HasPrefix(from, stagingPath+"/") {
+	if strings.HasPrefix(from, stagingPath+"/") {
 		var err error
-		model, err = b.findInherited(path.Dir(from), path.Dir(t.Local))
+		inherited, err = b.findInherited(path.Dir(from), path.Dir(t.Local))
 		if err != nil {
 			return err
 		}
 	}
 
-	before, err := b.applyAttrs(from, t, model)
+	before, err := b.applyAttrs(from, t, replaced, inherited)
 	if err != nil {
 		return err
 	}
@@ -85,16 +86,16 @@ func isSameFileAndMtime(now, before disk.Identity) bool {
 }
 
 // applyAttrs sets the times and permissions of a file before it is moved to its target, and returns its identity. Nobody
-// gets a right that the original does not give, or that the model does not give. The model may be nil.
-func (b *Batch) applyAttrs(from string, t *Target, model *disk.FileProperties) (disk.Identity, error) {
+// gets a right that the original does not give, or that the replaced file did not give. Both properties may be nil.
+func (b *Batch) applyAttrs(from string, t *Target, replaced, inherited *disk.FileProperties) (disk.Identity, error) {
 	in, name, err := b.from.Enter(b.Root, from)
 	if err != nil {
 		return disk.Identity{}, err
 	}
 	info, err := disk.LstatIn(in, name)
-	if err != nil || model != nil || !t.hasAttrs(info) {
+	if err != nil || replaced != nil || inherited != nil || !t.hasAttrs(info) {
 		err = disk.Change(disk.StepAttrs, b.Root.Name(), from, func() error {
-			info, err = t.setAttrs(in, name, model)
+			info, err = t.setAttrs(in, name, replaced, inherited)
 			return err
 		})
 	}
@@ -125,15 +126,22 @@ func (t *Target) hasAttrs(info fs.FileInfo) bool {
 }
 
 // setAttrs does the work of applyAttrs, and returns the result of Stat afterwards.
-func (t *Target) setAttrs(in *os.Root, name string, model *disk.FileProperties) (fs.FileInfo, error) {
+func (t *Target) setAttrs(in *os.Root, name string, replaced, inherited *disk.FileProperties) (fs.FileInfo, error) {
 	f, info, err := disk.OpenShared(func(flag int) (*os.File, error) { return in.OpenFile(name, flag, 0) })
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	if model != nil {
-		err = model.ApplyTo(f, t.chooseMode(info.Mode()|model.Mode())) // an ACL may give more than the umask
-	} else if mode := t.chooseMode(info.Mode()); mode != info.Mode().Perm() {
+
+	usual := info.Mode() // of a new file in that directory
+	if inherited != nil {
+		usual |= inherited.Mode() // an ACL may give more than the umask
+	}
+	mode := t.chooseMode(usual)
+
+	if model := cmp.Or(replaced, inherited); model != nil {
+		err = model.ApplyTo(f, mode)
+	} else if mode != info.Mode().Perm() {
 		err = disk.SetMode(f, mode)
 	}
 	if err != nil {

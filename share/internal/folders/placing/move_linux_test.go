@@ -45,7 +45,7 @@ func TestFileWithTheRightTimeStillGetsItsMode(t *testing.T) {
 		target.Attrs.Path = "a"
 		target.Attrs.Mtime = saved.UnixNano()
 		must(t, errors.Join(b.Root.WriteFile(name, nil, 0o600), b.Root.Chmod(name, 0o644), b.Root.Chtimes(name, saved, saved)))
-		_, err := b.applyAttrs(name, target, nil)
+		_, err := b.applyAttrs(name, target, nil, nil)
 		must(t, err)
 		info, err := b.Root.Stat(name)
 		must(t, err)

@@ -90,7 +90,7 @@ func TestDressSetsTheExactTime(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer root.Close()
-	got, err := (&Batch{Archive: Archive{Root: root}}).applyAttrs("a", to, nil)
+	got, err := (&Batch{Archive: Archive{Root: root}}).applyAttrs("a", to, nil, nil)
 	if err != nil || got.Mtime != published.UnixNano() {
 		t.Errorf("the file has the time %v (%v), want %v", time.Unix(0, got.Mtime), err, published)
 	}

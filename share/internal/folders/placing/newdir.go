@@ -162,7 +162,7 @@ func (b *Batch) PlaceDir(d StagedDir, mode fs.FileMode, to []*Target, placed fun
 	ids := make([]content.ID, len(to))
 	for i, t := range to {
 		ids[i] = t.Entry.ID
-		identities[i], err = b.applyAttrs(d.Files[i].Path(), t, nil)
+		identities[i], err = b.applyAttrs(d.Files[i].Path(), t, nil, nil)
 		if err != nil {
 			return err
 		}
