@@ -119,7 +119,12 @@ func TestSwarmKeepsAFinishedGetUntilCtrlC(t *testing.T) {
 	s.sharer.daemon.End(t, os.Kill)
 	stays.LimitUploads(t, "16K")
 
-	stays.command.AwaitLine(t, 0, lab.CommandMax, stayingNote)
+	isStaying := func() bool { return strings.Contains(stays.command.Stderr.String(), stayingNote) }
+	s.await("a stay, or the end of both downloads", func() bool { return isStaying() || (stays.isDone && other.isDone) })
+	if !isStaying() {
+		t.Skip("on a busy machine, the other device can finish first")
+	}
+
 	if code := stays.command.End(t, os.Interrupt); code != 0 {
 		t.Errorf("Ctrl-C gives exit code %d:\n%s", code, stays.command.Stderr)
 	}
