@@ -133,7 +133,7 @@ func copySystemFiles(t *testing.T, network *lab.Network, i image, root string) {
 	}
 }
 
-// checkTimeZone runs a send whose code lasts an hour, and which must print that time for India.
+// checkTimeZone checks that send prints its code's expiry, an hour from now, in India's time zone.
 func checkTimeZone(t *testing.T, send *exec.Cmd) {
 	t.Helper()
 	out, err := send.CombinedOutput()

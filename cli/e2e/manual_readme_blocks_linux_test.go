@@ -51,7 +51,7 @@ func readPastedBlocks(t *testing.T) (all []example) {
 	return all
 }
 
-// withPrintedCommand cuts the label off an example whose command is a line of output.
+// withPrintedCommand turns a line of output into the command that it contains, and sets the expected result.
 func withPrintedCommand(e example) example {
 	e.command = e.command[strings.Index(e.command, "p2pshare "):]
 	name := strings.Join(strings.Fields(e.command)[:2], " ")
