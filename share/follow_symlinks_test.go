@@ -10,7 +10,6 @@ import (
 
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/testset"
-	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 )
 
@@ -170,25 +169,21 @@ func TestLinkDoesNotNameAFileThatWasTakenOut(t *testing.T) {
 func TestScanOfSingleFilesKeepsLinks(t *testing.T) {
 	t.Parallel()
 	sharetest.NeedLinks(t)
-	ann, _ := startPeer(t, node.Config{})
-	other, _ := startPeer(t, node.Config{})
-	dir := filepath.Join(ann.dir, "app")
+	ann := openLibrary(t, Config{}) // it does not run, so no watcher scans beside the test
+	other := openLibrary(t, Config{})
+	dir := filepath.Join(t.TempDir(), "app")
 	sharetest.WriteLinked(t, dir, "a=1 b=1 c=2 x>a y>c")
-	if _, err := ann.lib.Add(t.Context(), dir, AddOptions{Watch: true}); err != nil {
-		t.Fatal(err)
-	}
+	addTo(t, ann, dir, AddOptions{Watch: true})
 
 	for _, change := range []string{"x>b", "y=2", "new>c", "d=4"} {
 		sharetest.WriteLinked(t, dir, change)
 		changed := filepath.Join(dir, change[:strings.IndexAny(change, "=>")])
-		scan, err := ann.lib.adder.Scan(t.Context(), dir, []string{changed}, nil, nil)
-		for errors.Is(err, catalog.ErrReplaced) { // the watcher has scanned at the same time
-			scan, err = ann.lib.adder.Scan(t.Context(), dir, []string{changed}, nil, nil)
-		}
-		whole, err2 := other.lib.Add(t.Context(), dir, AddOptions{})
-		if err = errors.Join(err, err2); err != nil {
+		scan, err := ann.adder.Scan(t.Context(), dir, []string{changed}, nil, nil)
+		if err != nil {
 			t.Fatal(err)
 		}
+
+		whole := addTo(t, other, dir, AddOptions{})
 		if s := scan.Share; s.ID != whole.ID || s.Attrs != whole.Attrs || s.LinkedSize != whole.LinkedSize {
 			t.Errorf("%s: the scan gives %+v, want %+v", change, s, whole)
 		}
