@@ -39,7 +39,8 @@ func SmallDisk(t *testing.T, kind string, mebibytes int) string {
 		t.Skipf("mounting is not allowed here: %v: %s", err, out)
 	}
 	t.Cleanup(func() { // runs after the cleanup of the daemon, which is registered later
-		if out, err := exec.Command("umount", dir).CombinedOutput(); err != nil {
+		// An image on this disk stays open while the namespace of another test has a copy of its mount.
+		if out, err := exec.Command("umount", "--lazy", dir).CombinedOutput(); err != nil {
 			t.Errorf("umount: %v: %s", err, out)
 		}
 	})
