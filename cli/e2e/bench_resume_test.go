@@ -12,6 +12,12 @@ import (
 	"github.com/p2pshare/p2pshare/cli/e2e/lab"
 )
 
+// What a kill may cost, in MiB: the data that is being received, and the buffers that wait for the disk.
+const (
+	receivingMax = 8
+	bufferedMax  = 32 // see directPoolBytes in package disk
+)
+
 func rowKilled(x *trial) {
 	size := x.scaled(lab.GiB, 256*lab.MiB)
 	path := filepath.Join(x.TempDir(), "film.mkv")
@@ -30,7 +36,7 @@ func rowKilled(x *trial) {
 		return r.took
 	}})
 	x.note("killed at", "%.0f %%", killed.median())
-	x.hardLimit("fetched again", again.median(), 8, "MiB")
+	x.hardLimit("fetched again", again.median(), receivingMax+bufferedMax, "MiB")
 }
 
 // killAtHalf runs a download until half is there, and kills it. It returns the bytes read from the network,
