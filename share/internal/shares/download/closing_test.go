@@ -2,12 +2,13 @@ package download_test
 
 import (
 	"context"
-	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/internal/tests/librarytest"
@@ -25,37 +26,61 @@ func TestClosingPeerIsAskedAgain(t *testing.T) {
 		"stream":     network.Stream.Reset,
 		"connection": func(s network.Stream) error { return s.Conn().Close() },
 	}
+	beginnings := map[string]protocol.ID{"metadata": wire.MetaProtocol, "data": wire.DataProtocol}
+
 	for how, hangUp := range hangUps {
-		for _, what := range []string{"minutes.txt", id.String()} {
-			t.Run(how+" "+what[:3], func(t *testing.T) {
-				peertest.Simulate(t, func(t *testing.T) {
-					publisher := peertest.NewPublisher(t)
-					signed := publisher.Sign(t, publisher.Manifest("minutes.txt", id, int64(len(data))))
-					answer := append(peertest.ManifestLine(signed), `{"end":true}`+"\n"...)
-					source := peertest.Start(t, nil, peertest.Handlers{
-						wire.MetaProtocol: hangUpAtFirst(hangUp, peertest.AnswerMeta(answer)),
-						wire.DataProtocol: hangUpAtFirst(hangUp, peertest.NewLiar(t, data, peertest.NoLie).Serve),
+		for when, beginsWith := range beginnings {
+			for _, what := range []string{"minutes.txt", id.String()} {
+				t.Run(how+" "+when+" "+what[:3], func(t *testing.T) {
+					peertest.Simulate(t, func(t *testing.T) {
+						getFromClosingPeer(t, what, data, &closing{hangUp: hangUp, beginsWith: beginsWith})
 					})
-					getter, _ := librarytest.Start(t, node.Config{NoDHT: true})
-					o := share.GetOptions{NoServe: true}
-					o.Peers = []peer.AddrInfo{source.AddrInfo()}
-					if got, err := getter.Get(t, what, o); err != nil || got.Name != "minutes.txt" {
-						t.Errorf("Get = %q, %v; want minutes.txt", got.Name, err)
-					}
 				})
-			})
+			}
 		}
 	}
 }
 
+func getFromClosingPeer(t *testing.T, what string, data []byte, c *closing) {
+	id, _ := peertest.HashOf(t, data)
+	publisher := peertest.NewPublisher(t)
+	signed := publisher.Sign(t, publisher.Manifest("minutes.txt", id, int64(len(data))))
+	answer := append(peertest.ManifestLine(signed), `{"end":true}`+"\n"...)
+	source := peertest.Start(t, nil, peertest.Handlers{
+		wire.MetaProtocol: c.interrupt(peertest.AnswerMeta(answer)),
+		wire.DataProtocol: c.interrupt(peertest.NewLiar(t, data, peertest.NoLie).Serve),
+	})
+
+	getter, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	o := share.GetOptions{NoServe: true}
+	o.Peers = []peer.AddrInfo{source.AddrInfo()}
+	if got, err := getter.Get(t, what, o); err != nil || got.Name != "minutes.txt" {
+		t.Errorf("Get = %q, %v; want minutes.txt", got.Name, err)
+	}
+	if c.began.Load() == nil {
+		t.Error("the source has never closed")
+	}
+}
+
+// closing is the one half second in which a peer hangs up on all protocols.
+type closing struct {
+	hangUp     func(network.Stream) error
+	beginsWith protocol.ID // its first request is the first to fail
+	began      atomic.Pointer[time.Time]
+}
+
 type streamHandler = func(context.Context, network.Stream) error
 
-// hangUpAtFirst returns a handler that answers only from half a second after its first request.
-func hangUpAtFirst(hangUp func(network.Stream) error, answer streamHandler) streamHandler {
-	firstAsked := sync.OnceValue(time.Now)
+// interrupt returns a handler that answers before and after the closing.
+func (c *closing) interrupt(answer streamHandler) streamHandler {
 	return func(ctx context.Context, s network.Stream) error {
-		if time.Since(firstAsked()) < 500*time.Millisecond {
-			return hangUp(s)
+		now := time.Now()
+		if s.Protocol() == c.beginsWith {
+			c.began.CompareAndSwap(nil, &now)
+		}
+
+		if began := c.began.Load(); began != nil && now.Sub(*began) < 500*time.Millisecond {
+			return c.hangUp(s)
 		}
 		return answer(ctx, s)
 	}
