@@ -116,13 +116,17 @@ func GroupCV(data []byte, index int64) CV {
 	return CV(wordsToBytes(guts.ChainingValue(hashGroupToNode(data, uint64(index)*chunksPerGroup))))
 }
 
-// Root returns the ID of content that is a single group. It does not retain data, and panics if data is
-// longer than GroupSize. Use an Outboard for larger content.
+// Root returns the ID of content of any length. It does not retain data.
 func Root(data []byte) ID {
-	if len(data) > GroupSize {
-		panic(fmt.Sprintf("content: Root of %d bytes", len(data)))
+	if len(data) <= GroupSize {
+		return finalizeRootID(hashGroupToNode(data, 0))
 	}
-	return finalizeRootID(hashGroupToNode(data, 0))
+
+	var groups tree
+	for group := range slices.Chunk(data, GroupSize) {
+		groups.push(guts.ChainingValue(hashGroupToNode(group, groups.count*chunksPerGroup)))
+	}
+	return finalizeRootID(groups.topNode())
 }
 
 // hashGroupToNode returns the top node of data, which is at most one group. chunk is the number of its first chunk

@@ -69,9 +69,6 @@ func testIDEqualsBlake3OfTheWhole(t *testing.T) {
 		if got := outboardOf(data[:size]).ID(); got != want {
 			t.Errorf("%d bytes: ID = %s, want %s", size, got, want)
 		}
-		if size > GroupSize {
-			return
-		}
 		if got := Root(data[:size]); got != want {
 			t.Errorf("%d bytes: Root = %s, want %s", size, got, want)
 		}
@@ -188,12 +185,11 @@ func TestGroupCVDoesNotAllocate(t *testing.T) {
 	}
 }
 
-func TestGroupCVAndRootPanicOutsideTheirLengths(t *testing.T) {
+func TestGroupsPanicOutsideTheirLengths(t *testing.T) {
 	for name, call := range map[string]func(){
 		"GroupCV of nothing":         func() { GroupCV(nil, 0) },
 		"GroupCV of too much":        func() { GroupCV(make([]byte, GroupSize+1), 0) },
 		"GroupCV of index below 0":   func() { GroupCV([]byte{1}, -1) },
-		"Root of too much":           func() { Root(make([]byte, GroupSize+1)) },
 		"NewOutboard of size < 0":    func() { NewOutboard(-1) },
 		"NewOutboard above SizeMax":  func() { NewOutboard(SizeMax + 1) },
 		"SetGroup of wrong length":   func() { NewOutboard(10).SetGroup(0, make([]byte, 9)) },
