@@ -12,6 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/share"
 	sharereport "github.com/p2pshare/p2pshare/share/report"
+	"golang.org/x/sync/errgroup"
 )
 
 // Examine returns the findings of all groups.
@@ -230,20 +231,27 @@ func withoutOfflineHolders(pins []coord.Pin, state *GroupStatus) (asked []coord.
 	return asked
 }
 
-// reportedAskedMax limits for how many names a status asks whether another member has an earlier version.
-const reportedAskedMax = 4
-
 // confirmReported returns those of the names that members have reported whose problem no other member makes up for.
 func (s *Server) confirmReported(ctx context.Context, g coord.Known, lookups []string, hasProblem func(coord.Versions) bool) (pins []weakPin) {
 	slices.Sort(lookups)
 	lookups = slices.Compact(lookups)
-	for _, lookup := range lookups[:min(len(lookups), reportedAskedMax)] {
-		versions, err := s.cfg.Coord.Client(g.ID).GlanceAtVersions(ctx, share.Name(lookup))
-		if err == nil && hasProblem(versions) {
-			pins = append(pins, weakPin{name: share.Escape(versions.List[0].Name)})
-		}
+
+	ctx, cancel := context.WithTimeout(ctx, pinsWait)
+	defer cancel()
+	pins = make([]weakPin, len(lookups))
+	var asking errgroup.Group
+	asking.SetLimit(namesAskedAtOnce)
+	for i, lookup := range lookups {
+		asking.Go(func() error {
+			versions, err := s.cfg.Coord.Client(g.ID).GlanceAtVersions(ctx, share.Name(lookup))
+			if err == nil && hasProblem(versions) {
+				pins[i].name = share.Escape(versions.List[0].Name)
+			}
+			return nil
+		})
 	}
-	return pins
+	asking.Wait()
+	return slices.DeleteFunc(pins, func(p weakPin) bool { return p.name == "" })
 }
 
 func hasDamagedVersion(all coord.Versions) bool {

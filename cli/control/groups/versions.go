@@ -162,21 +162,21 @@ func shortenID(id content.ID, all []PinVersion) string {
 	return id.Short()
 }
 
-// earlierAskedMax limits for how many pins of a page the members are asked for an earlier version, because each takes seconds
-// if a member is offline.
-const earlierAskedMax = 16
+// namesAskedAtOnce is about how many names the members are asked for their versions at the same time.
+const namesAskedAtOnce = 32
 
-// addEarlierVersions sets PinLine.Earlier for the pins that have no complete copy.
+// addEarlierVersions sets PinLine.Earlier for the pins that have no complete copy. It begins no question after pinsWait,
+// because each takes seconds if a member is offline.
 func (s *Server) addEarlierVersions(ctx context.Context, g coord.Known, cl *coord.Client, lines []PinLine) {
 	var asking errgroup.Group
-	asked := 0
+	asking.SetLimit(namesAskedAtOnce)
+	begun := time.Now()
 	for i, line := range lines {
 		hasHistory := g.Follows || len(cl.History(line.Name)) > 1
 		if line.Verified > 0 || line.Name == "" || !hasHistory {
 			continue
 		}
-		asked++
-		if asked > earlierAskedMax {
+		if time.Since(begun) > pinsWait {
 			break
 		}
 		asking.Go(func() error {
