@@ -106,8 +106,12 @@ type PinPage struct {
 
 // Pins yields the pins, sorted by content ID: see PinPages.
 func (cl *Client) Pins(ctx context.Context, o ReadOptions) iter.Seq2[Pin, error] {
+	return flattenPinPages(cl.PinPages(ctx, o))
+}
+
+func flattenPinPages(pages iter.Seq2[PinPage, error]) iter.Seq2[Pin, error] {
 	return func(yield func(Pin, error) bool) {
-		for page, err := range cl.PinPages(ctx, o) {
+		for page, err := range pages {
 			if err != nil {
 				yield(Pin{}, err)
 				return
@@ -324,17 +328,27 @@ func (cl *Client) StatusOf(ctx context.Context, p peer.ID) (Status, error) {
 // PinsOf returns the pins with the given IDs, at most 500, in the same order. It leaves out IDs that are not
 // pinned. If explain is set, each pin also lists the members that would take over if a member with a replica
 // failed.
-func (cl *Client) PinsOf(ctx context.Context, ids []content.ID, o ReadOptions, explain bool) ([]Pin, Freshness, error) {
-	a, err := cl.sendReadRequest(ctx, wire.Request{Op: wire.OpPins, IDs: ids, Read: o.readMode(), Explain: explain})
-	if err != nil {
-		return nil, a.Freshness(), err
-	}
-	for _, p := range a.Pins {
-		if !slices.Contains(ids, p.ID) {
-			return nil, a.Freshness(), fmt.Errorf("the member's answer has a pin that was not asked for")
+func (cl *Client) PinsOf(ctx context.Context, ids []content.ID, o ReadOptions, explain bool) (pins []Pin, _ Freshness, _ error) {
+	for {
+		a, err := cl.sendReadRequest(ctx, wire.Request{Op: wire.OpPins, IDs: ids, Read: o.readMode(), Explain: explain})
+		if err != nil {
+			return nil, a.Freshness(), err
+		}
+
+		for _, p := range a.Pins {
+			i := slices.Index(ids, p.ID)
+			if i < 0 {
+				return nil, a.Freshness(), fmt.Errorf("the member's answer has a pin that was not asked for")
+			}
+			ids = ids[i+1:]
+		}
+		pins = append(pins, a.Pins...)
+
+		// A member ends a long answer without a sign, so only an empty one shows that the rest is not pinned.
+		if len(a.Pins) == 0 || len(ids) == 0 {
+			return pins, a.Freshness(), nil
 		}
 	}
-	return a.Pins, a.Freshness(), nil
 }
 
 // WeakestPins returns some of the pins that lack replicas, the worst first. A leader of version 0.1.0 returns its first page instead.

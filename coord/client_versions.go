@@ -85,9 +85,14 @@ func (cl *Client) pollVersions(ctx context.Context, name share.Name, wait time.D
 
 // findNewestComplete returns the version that a reader of the name gets.
 func (cl *Client) findNewestComplete(ctx context.Context, now currentVersion) Version {
+	lacksOriginal := now.Original == "" && now.source.MayLackOriginals()
+	if lacksOriginal {
+		now.Original = cl.askForOriginal(ctx, now)
+	}
 	if !cl.mayNeedEarlier(now) {
 		return now.Version
 	}
+
 	poll := cl.newVersionPoll(share.Name(now.Name), now)
 	poll.endsAtCurrent = true
 	poll.askMembers(ctx, versionsWait)
@@ -101,6 +106,14 @@ func (cl *Client) findNewestComplete(ctx context.Context, now currentVersion) Ve
 		}
 	}
 	return now.Version
+}
+
+// askForOriginal returns the modes and times of the current version from the members' labels, or "".
+func (cl *Client) askForOriginal(ctx context.Context, now currentVersion) string {
+	poll := cl.newVersionPoll(share.Name(now.Name), now)
+	poll.endsAtOriginal = true
+	poll.askMembers(ctx, wire.PollWait)
+	return poll.currentOriginal()
 }
 
 // mayNeedEarlier is false if this peer has the current version, or can't get an earlier one.
@@ -126,6 +139,8 @@ type versionPoll struct {
 	lookup        string
 	history       []Binding // as far as this peer knows it; members before 0.3.0 answer only about these
 	endsAtCurrent bool      // stop asking when a device has the current version
+
+	endsAtOriginal bool // stop asking when a member knows the modes and times of the current version
 
 	mu           sync.Mutex // guards the fields below
 	found        map[versionKey]*Version
@@ -167,13 +182,48 @@ func (p *versionPoll) askMembers(ctx context.Context, wait time.Duration) {
 		pinner.Go(func() { p.askPinner(ctx, stop) })
 	}
 	forEachConcurrently(members, wire.PollsMax, func(to peer.AddrInfo) {
-		a, err := p.cl.askMember(ctx, to, opening, request)
-		isValid := err == nil && a.Err() == nil && len(a.Holding) == len(request.IDs)
-		if foundCurrent := p.addAnswer(Peer(to.ID.String()), a, isValid); foundCurrent && p.endsAtCurrent {
+		a, err := p.askForAllPages(ctx, to, opening, request)
+		isValid := err == nil && len(a.Holding) == len(request.IDs)
+		foundCurrent := p.addAnswer(Peer(to.ID.String()), a, isValid)
+		if (p.endsAtCurrent && foundCurrent) || (p.endsAtOriginal && p.currentOriginal() != "") {
 			stop()
 		}
 	})
 	pinner.Wait()
+}
+
+// currentOriginal needs a name that is pinned.
+func (p *versionPoll) currentOriginal() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.found[versionKey{p.now.ID, p.now.Version.Index}].Original
+}
+
+// versionPagesMax ends the answers of a member that lists ever more versions. It is enough for a pin every ten seconds.
+const versionPagesMax = 100
+
+// askForAllPages returns a member's first answer, with the versions of all further ones. Some may be listed twice.
+func (p *versionPoll) askForAllPages(ctx context.Context, to peer.AddrInfo, opening wire.Opening, r wire.Request) (all wire.Answer, _ error) {
+	for i := range versionPagesMax {
+		page, err := p.cl.askMember(ctx, to, opening, r)
+		if err = cmp.Or(err, page.Err()); err != nil {
+			return all, err
+		}
+
+		intact, damaged := p.selectOfName(page.Versions), p.selectOfName(page.DamagedVersions)
+		if i == 0 {
+			all = page
+			all.Versions, all.DamagedVersions = nil, nil
+		}
+		all.Versions = append(all.Versions, intact...)
+		all.DamagedVersions = append(all.DamagedVersions, damaged...)
+
+		if page.Before == 0 {
+			return all, nil
+		}
+		r.Before = page.Before
+	}
+	return all, errors.New("the member lists too many versions")
 }
 
 // pinnerAfter is how long the members may answer before the device that has pinned the current version is asked too.
@@ -239,10 +289,10 @@ func (p *versionPoll) addAnswer(member Peer, a wire.Answer, isValid bool) (found
 	if a.Cramped {
 		p.result.Cramped = append(p.result.Cramped, member)
 	}
-	for _, v := range p.selectOfName(a.Versions) {
+	for _, v := range a.Versions {
 		p.addCopy(v, member)
 	}
-	for _, v := range p.selectOfName(a.DamagedVersions) {
+	for _, v := range a.DamagedVersions {
 		if v.ID != p.now.ID { // the health of its pin describes the current content
 			known := p.addVersion(v)
 			known.Damaged = addMemberOnce(known.Damaged, member)

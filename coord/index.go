@@ -56,7 +56,7 @@ func (c *Coord) ResolveKnown(ctx context.Context, group string, name share.Name)
 		if err != nil {
 			return nil, err
 		}
-		now := currentVersion{Version{Binding: b, IsCurrent: true}, age, source}
+		now := currentVersion{Version{Binding: b, Original: source.OriginalOf(share.Name(b.Name)).String(), IsCurrent: true}, age, source}
 		return cl.describeVersions(k, now, cl.findNewestComplete(ctx, now))
 	})
 }
@@ -175,6 +175,12 @@ func (c *Coord) Search(ctx context.Context, match func(share.Name, int64) bool, 
 // SearchGroup is like Search for one group. It also returns an error if only a part of the group's list is
 // known.
 func (c *Coord) SearchGroup(ctx context.Context, k Known, match func(share.Name, int64) bool, found func(share.Indexed)) (err error) {
+	return c.SearchPrefix(ctx, k, "", match, found)
+}
+
+// SearchPrefix is like SearchGroup, but faster if match only accepts names that have more after this prefix. It is for p2pshare
+// itself, and may change.
+func (c *Coord) SearchPrefix(ctx context.Context, k Known, prefix share.Name, match func(share.Name, int64) bool, found func(share.Indexed)) (err error) {
 	ctx, end, err := c.life.Use(ctx)
 	if err != nil {
 		return err
@@ -184,7 +190,7 @@ func (c *Coord) SearchGroup(ctx context.Context, k Known, match func(share.Name,
 		return nil
 	}
 	cl := c.Client(k.ID)
-	for page, err := range cl.PinPages(ctx, ReadOptions{Stale: true}) {
+	for page, err := range cl.pinPagesWithPrefix(ctx, prefix, ReadOptions{Stale: true}) {
 		if err != nil {
 			return fmt.Errorf("group %s: %w", share.Escape(k.Name), err)
 		}

@@ -17,7 +17,7 @@ import (
 // DHT, as the two sides of a code do.
 
 const (
-	hostedMax = 16 // invitations of one group
+	hostedMax = 16 // the newest invitations of one group
 	// meetingWait is long enough for a leader that has waited for hours, and looks seldom.
 	meetingWait = 30 * time.Second
 )
@@ -40,6 +40,7 @@ func (g *Group) keepHostingInvited(ctx context.Context, n *raftnode.Node) error 
 		if n.Leads() {
 			n.FSM.View(func(s *pinset.State) { open = s.OpenTokens(time.Now().UnixMilli()) })
 		}
+		open = open[:min(len(open), hostedMax)]
 		for token, cancel := range hosted {
 			if !slices.Contains(open, token) {
 				cancel()
@@ -47,7 +48,7 @@ func (g *Group) keepHostingInvited(ctx context.Context, n *raftnode.Node) error 
 			}
 		}
 		for _, token := range open {
-			if hosted[token] == nil && len(hosted) < hostedMax {
+			if hosted[token] == nil {
 				ctx, cancel := context.WithCancel(ctx)
 				hosted[token] = cancel
 				hosting.Go(func() { g.c.node.HostInMainline(ctx, func() [][]byte { return [][]byte{meetingSecret(token)} }) })

@@ -3,6 +3,7 @@ package coord
 import (
 	"context"
 	"iter"
+	"slices"
 
 	"github.com/p2pshare/p2pshare/coord/internal/pinning"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
@@ -64,12 +65,26 @@ func (cl pinningClient) DiscardVersion(ctx context.Context, d pinning.VersionDis
 	return cl.askAllToDiscard(ctx, request)
 }
 
-func (cl pinningClient) HasLeft(device Peer) (hasLeft bool) {
+func (cl pinningClient) HasLeft(device Peer) bool { return slices.Contains(cl.ListLeavers(), device) }
+
+func (cl pinningClient) ListLeavers() (leavers []Peer) {
 	cl.viewOwnState(func(s *pinset.State) {
-		removal, isRemoved := s.Tombstone(device)
-		hasLeft = isRemoved && removal.By == device && !s.Roles(device).Has(RoleWriter)
+		for _, removal := range s.Tombstones() {
+			if removal.By == removal.Peer && !s.Roles(removal.Peer).Has(RoleWriter) {
+				leavers = append(leavers, removal.Peer)
+			}
+		}
 	})
-	return hasLeft
+	return leavers
+}
+
+func (cl pinningClient) NamesWithPrefix(prefix share.Name) []Binding {
+	list, _ := cl.listOwnNames(prefix)
+	return list
+}
+
+func (cl pinningClient) PinsWithPrefix(ctx context.Context, prefix share.Name) iter.Seq2[Pin, error] {
+	return flattenPinPages(cl.pinPagesWithPrefix(ctx, prefix, ReadOptions{}))
 }
 
 func readOptionsOf(mode wire.ReadMode) ReadOptions { return ReadOptions{Stale: mode == wire.ReadStale} }

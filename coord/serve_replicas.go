@@ -40,7 +40,7 @@ func (g server) answerReplicaQuery(n *raftnode.Node, origin requestOrigin, r wir
 		a.Holding[i] = q.describeHolding(id)
 	}
 	if q.replicator != nil && r.Lookup != "" {
-		a.Versions, a.DamagedVersions = q.replicator.ListVersionsByHealth(q.state, r.Lookup)
+		q.addVersions(&a)
 		a.Declined = q.replicator.ListDeclined(r.Lookup)
 		a.Deleted = q.replicator.ListDeleted(r.Lookup)
 		a.FirstDeleted = q.replicator.IsFirstDeleted(r.Lookup, q.state.History(r.Lookup))
@@ -61,6 +61,15 @@ type replicaQuery struct {
 	plan       *pinset.Plan
 	usage      share.Usage
 	isBehind   bool // this member has not applied the newest pin that the caller knows
+}
+
+// addVersions adds a page of the versions of the requested name to an answer.
+func (q replicaQuery) addVersions(a *wire.Answer) {
+	intact, damaged := q.replicator.ListVersionsByHealth(q.state, q.Lookup)
+	var nextIntact, nextDamaged uint64
+	a.Versions, nextIntact = replica.SelectPage(intact, q.Before)
+	a.DamagedVersions, nextDamaged = replica.SelectPage(damaged, q.Before)
+	a.Before = max(nextIntact, nextDamaged)
 }
 
 func (q replicaQuery) describeHolding(id content.ID) Holding {

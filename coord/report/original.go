@@ -56,6 +56,18 @@ func (s *Source) OriginalOf(name names.Name) names.Original {
 	return names.Original{}
 }
 
+// MayLackOriginals reports whether the source has as many modes and times as fit, so that older names may have lost theirs. s may be
+// nil. It is for p2pshare itself, and may change.
+func (s *Source) MayLackOriginals() bool {
+	count := 0
+	for _, entry := range s.listEntries() {
+		if strings.HasPrefix(entry, originalPrefix) {
+			count++
+		}
+	}
+	return count >= originalsMax
+}
+
 // AttrsIDs returns the lists of times and modes that the replica of a directory needs. s may be nil.
 func (s *Source) AttrsIDs() (ids []content.ID) {
 	for _, entry := range s.listEntries() {

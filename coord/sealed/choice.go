@@ -8,6 +8,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/internal/replica"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/seal"
 )
@@ -40,7 +41,7 @@ var (
 func (x *Index) findChoice(ctx context.Context, group coord.Known, current share.Indexed, h seal.Head) (choice, error) {
 	last := readLastVersion(x.sealedDir(group, current.Name))
 	c := last.lastChoice().orLater(choiceOf(h))
-	later := slices.DeleteFunc(x.listFormerVersions(ctx, group, current), func(v share.Indexed) bool {
+	later := slices.DeleteFunc(x.listFormerVersions(ctx, group, current, c.Made), func(v share.Indexed) bool {
 		isRecorded := v.By == x.cfg.Node.ID() && !last.Made.IsZero()
 		return isRecorded || v.ID == current.ID || !v.At.After(c.Made)
 	})
@@ -60,14 +61,15 @@ func (x *Index) findChoice(ctx context.Context, group coord.Known, current share
 	return c, nil
 }
 
-// listFormerVersions returns the sealed directories that a name has had. Only a member knows its history, so other peers ask
-// for the versions that still have copies.
-func (x *Index) listFormerVersions(ctx context.Context, group coord.Known, current share.Indexed) (list []share.Indexed) {
+// listFormerVersions returns the sealed directories that a name has had, at least those since a time. Only a member knows the
+// history, and only its latest part. For the rest, the members are asked for the versions that still have copies.
+func (x *Index) listFormerVersions(ctx context.Context, group coord.Known, current share.Indexed, since time.Time) (list []share.Indexed) {
 	history := x.cfg.Coord.Client(group.ID).History(string(current.Name))
-	if len(history) == 0 {
+	lacksSome := len(history) == 0 || (replica.MayBeCut(history) && time.UnixMilli(history[len(history)-1].At).After(since))
+	if lacksSome {
 		list, _ = x.cfg.Coord.ResolveVersions(ctx, group.Name, current.Name) // after an error, the group takes no pin either
-		return list
 	}
+
 	for _, b := range history {
 		if b.ID.IsZero() { // the name was unpinned
 			continue

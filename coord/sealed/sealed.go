@@ -374,7 +374,7 @@ func (x *Index) readOrReuseSealedPins(ctx context.Context, k coord.Known) list {
 		return old
 	}
 	var l list
-	l.err = x.cfg.Coord.SearchGroup(ctx, k, func(n share.Name, _ int64) bool { return IsSealed(string(n)) }, func(p share.Indexed) {
+	l.err = x.cfg.Coord.SearchPrefix(ctx, k, seal.PinPrefix, func(n share.Name, _ int64) bool { return IsSealed(string(n)) }, func(p share.Indexed) {
 		if p.Kind == share.KindDir {
 			l.pins = append(l.pins, p)
 		}

@@ -36,12 +36,18 @@ func (job *Job) findEnd(ctx context.Context, o PinOptions) (end time.Time, note 
 	}
 	end = pins[0].Expiry()
 
-	others, _ := job.pinner.listOtherPinners(job.client, b)
+	hasOther, mayHaveOther := b.ID != o.ID, false
+	if !hasOther {
+		hasOther, mayHaveOther = job.findOtherVersions(ctx, o)
+	}
+
 	var reason string
 	switch {
-	case b.ID != o.ID || job.mayHaveOtherVersions(ctx, o):
+	case hasOther:
 		reason = "its other versions would expire with it"
-	case len(slices.DeleteFunc(others, job.client.HasLeft)) > 0:
+	case mayHaveOther:
+		reason = "a member that does not answer may have other versions, which would expire with it"
+	case job.hasOtherPinner(ctx, b):
 		reason = "another device has also pinned it"
 	default:
 		return o.Expires, "", nil
@@ -49,13 +55,18 @@ func (job *Job) findEnd(ctx context.Context, o PinOptions) (end time.Time, note 
 	return end, fmt.Sprintf("the pin stays %s, because %s; to end it earlier, unpin it", describeEnd(end), reason), nil
 }
 
-// mayHaveOtherVersions is also true if a member does not answer, unless the name has never had another content.
-func (job *Job) mayHaveOtherVersions(ctx context.Context, o PinOptions) bool {
+func (job *Job) hasOtherPinner(ctx context.Context, b report.Binding) bool {
+	others, _ := job.pinner.listOtherPinners(ctx, job.client, b)
+	return len(slices.DeleteFunc(others, job.client.HasLeft)) > 0
+}
+
+// findOtherVersions reports whether the name of o has other versions, and whether a member that does not answer may have some.
+func (job *Job) findOtherVersions(ctx context.Context, o PinOptions) (hasOther, mayHaveOther bool) {
 	if replica.HasOnlyHad(job.client.History(string(o.Name)), o.ID) {
-		return false
+		return false, false
 	}
 
 	versions, err := job.client.Versions(ctx, o.Name)
 	isOther := func(v report.Version) bool { return v.ID != o.ID && !v.IsRemoved }
-	return err != nil || len(versions.Silent) > 0 || slices.ContainsFunc(versions.List, isOther)
+	return slices.ContainsFunc(versions.List, isOther), err != nil || len(versions.Silent) > 0
 }

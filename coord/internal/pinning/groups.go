@@ -42,6 +42,12 @@ type Client interface {
 	AnyMemberStoresNothing(context.Context) bool
 	// HasLeft reports whether a device has left the group by its own request, and can pin no more. Only a member knows that.
 	HasLeft(device report.Peer) bool
+	// ListLeavers returns the devices for which HasLeft is true.
+	ListLeavers() []report.Peer
+	// NamesWithPrefix returns the bindings of the names that begin with a prefix. Only a member knows them.
+	NamesWithPrefix(share.Name) []report.Binding
+	// PinsWithPrefix is like Pins with wire.ReadFresh, but may leave out the pins that have no name with this prefix.
+	PinsWithPrefix(context.Context, share.Name) iter.Seq2[report.Pin, error]
 
 	// These methods ask each member concerned.
 

@@ -3,6 +3,7 @@ package pinning
 import (
 	"context"
 	"errors"
+	"iter"
 	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -20,10 +21,10 @@ type keptPin struct {
 	version
 }
 
-// findKept returns false if no version of name is kept for a device. It looks at all pins, because the second name has the alias
-// of the device, which may have changed.
+// findKept returns false if no version of name is kept for a device. It looks at all such names, because each has the alias of its
+// device, which may have changed.
 func findKept(ctx context.Context, cl Client, name share.Name, device report.Peer) (_ keptPin, found bool, _ error) {
-	for p, err := range cl.Pins(ctx, wire.ReadFresh) {
+	for p, err := range cl.PinsWithPrefix(ctx, keptPrefix(name)) {
 		if err != nil {
 			return keptPin{}, false, err
 		}
@@ -37,6 +38,18 @@ func findKept(ctx context.Context, cl Client, name share.Name, device report.Pee
 	return keptPin{}, false, nil
 }
 
+// listKept yields the second names under which the last versions of devices are kept, as far as this member knows.
+func listKept(cl Client, name share.Name) iter.Seq2[SecondName, report.Binding] {
+	return func(yield func(SecondName, report.Binding) bool) {
+		for _, b := range cl.NamesWithPrefix(keptPrefix(name)) {
+			second, _ := ParseSecondName(b.Name)
+			if second.IsKept() && second.BelongsTo(name) && !yield(second, b) {
+				return
+			}
+		}
+	}
+}
+
 // isKeptForSelf reports whether text is the second name of this device's last version of name.
 func (pn *Pinner) isKeptForSelf(text string, name share.Name) bool {
 	second, _ := ParseSecondName(text)
@@ -44,11 +57,11 @@ func (pn *Pinner) isKeptForSelf(text string, name share.Name) bool {
 }
 
 // listOtherPinners is ListOtherPinners, except that a kept version is never that of the device that has bound it.
-func (pn *Pinner) listOtherPinners(cl Client, b report.Binding) (others []report.Peer, isOwn bool) {
+func (pn *Pinner) listOtherPinners(ctx context.Context, cl Client, b report.Binding) (others []report.Peer, isOwn bool) {
 	if second, _ := ParseSecondName(b.Name); second.IsKept() {
 		return nil, second.IsKeptFor(pn.self)
 	}
-	return ListOtherPinners(b, cl.History(b.Name), pn.self)
+	return ListOtherPinners(b, readPinnersHistory(ctx, cl, b.Name, b.ID), pn.self)
 }
 
 // keepForDevice pins v as the last version of a device, in place of an earlier such version.
@@ -112,9 +125,14 @@ func unpinIfBoundTo(ctx context.Context, cl Client, name string, id content.ID) 
 	return err
 }
 
-// hasHadOtherPinner reports whether a version of this device may be kept under a second name, as far as this member knows.
-func (pn *Pinner) hasHadOtherPinner(cl Client, name share.Name) bool {
-	return slices.ContainsFunc(cl.History(string(name)), func(b report.Binding) bool { return !pn.isSelf(b.By) })
+// hasOwnKept reports whether a version of this device is kept under a second name, as far as this member knows.
+func (pn *Pinner) hasOwnKept(cl Client, name share.Name) bool {
+	for second := range listKept(cl, name) {
+		if second.IsKeptFor(pn.self) {
+			return true
+		}
+	}
+	return false
 }
 
 // releaseOwnKept removes this device's second name, because its new version p has copies.
@@ -134,24 +152,9 @@ func (pn *Pinner) releaseOwnKept(ctx context.Context, cl Client, name share.Name
 // releaseKeptOfLeavers removes the second names of name that are kept for devices that have left. After an error, the next
 // version tries again.
 func releaseKeptOfLeavers(ctx context.Context, cl Client, name share.Name) {
-	var leavers []report.Peer
-	for _, b := range cl.History(string(name)) {
-		if cl.HasLeft(b.By) {
-			leavers = append(leavers, b.By)
-		}
-	}
-	if len(leavers) == 0 {
-		return
-	}
-	for p, err := range cl.Pins(ctx, wire.ReadFresh) {
-		if err != nil {
-			return
-		}
-		for _, text := range p.Names {
-			second, _ := ParseSecondName(text)
-			if second.IsKept() && second.BelongsTo(name) && slices.ContainsFunc(leavers, second.IsKeptFor) {
-				unpinIfBoundTo(ctx, cl, text, p.ID)
-			}
+	for second, b := range listKept(cl, name) {
+		if slices.ContainsFunc(cl.ListLeavers(), second.IsKeptFor) {
+			unpinIfBoundTo(ctx, cl, b.Name, b.ID)
 		}
 	}
 }

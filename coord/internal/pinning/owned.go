@@ -217,7 +217,7 @@ func (pn *Pinner) tendPin(ctx context.Context, cl Client, o ownedPin, p report.P
 	case duty == Watch:
 	case len(o.leftOut) > 0:
 		pn.retryLeftOut(ctx, &o, p)
-	case !o.tookName && !pn.hasHadOtherPinner(cl, o.name):
+	case !o.tookName && !pn.hasOwnKept(cl, o.name):
 		return nil
 	case !HasCopyElsewhere(p, pn.self):
 		o.path = "" // only the second name is left to remove

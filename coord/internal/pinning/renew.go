@@ -40,7 +40,7 @@ func (pn *Pinner) renewPin(ctx context.Context, o *ownedPin, p report.Pin) (*Job
 	if err != nil {
 		return nil, err
 	}
-	if _, isOwn := pn.listOtherPinners(cl, b); b.ID != o.id || !isOwn {
+	if _, isOwn := pn.listOtherPinners(ctx, cl, b); b.ID != o.id || !isOwn {
 		return nil, Errorf(share.ErrRefused, "%s was changed before the members could copy it, and %s has pinned another version since", share.Escape(o.path), pn.peerDisplayName(b.By))
 	}
 	before := pn.readInventory(ctx, pn.describeShared(*o, p))

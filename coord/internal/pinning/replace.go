@@ -98,7 +98,7 @@ func (r *replacer) collectFacts(ctx context.Context, b report.Binding, current v
 	}
 
 	f = Replacement{CurrentSize: current.Size, MayAsk: r.order.Ask, AllowsEmpty: r.order.AllowEmpty}
-	others, isBaseOwn := pn.listOtherPinners(r.client, b)
+	others, isBaseOwn := pn.listOtherPinners(ctx, r.client, b)
 	f.Others = slices.DeleteFunc(others, r.client.HasLeft)
 	f.IsEditedDownload = len(f.Others) > 0 && r.isEditedDownload(ctx, b, current)
 

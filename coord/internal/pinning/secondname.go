@@ -44,8 +44,11 @@ func NameKept(name share.Name, device report.Peer, alias string) share.Name {
 	if label != "" {
 		label = label[:min(len(label), labelMax)] + "-"
 	}
-	return shortenBase(name) + share.Name(".kept-"+label+makeTag(string(device)))
+	return keptPrefix(name) + share.Name(label+makeTag(string(device)))
 }
+
+// keptPrefix returns the beginning of all results of NameKept for a name.
+func keptPrefix(name share.Name) share.Name { return shortenBase(name) + ".kept-" }
 
 // ListLossNames returns the second names that release 0.3.0 has given to the versions before a loss.
 func ListLossNames(name share.Name) []share.Name {

@@ -33,7 +33,12 @@ func (pn *Pinner) UnpinContent(ctx context.Context, cl Client, id content.ID, or
 			return nil, err
 		}
 	}
-	done := &report.Unpinned{Others: pn.mentionOtherPinners(cl, names, id)}
+	others, err := pn.checkOthersLosses(ctx, cl, names, id, order)
+	if err != nil {
+		return nil, err
+	}
+
+	done := &report.Unpinned{Others: others}
 	done.Index, err = cl.UnpinContent(ctx, id, report.ExpectAny)
 	if err != nil {
 		return nil, err
@@ -51,13 +56,9 @@ func (pn *Pinner) UnpinName(ctx context.Context, cl Client, name share.Name, exp
 	if h := cl.History(string(name)); len(h) > 0 {
 		id = h[0].ID
 	}
-	others := pn.mentionOtherPinners(cl, []string{string(name)}, id)
-	if owner := pn.findOwnerOfEarlier(ctx, cl, string(name)); owner != "" && len(others) == 0 {
-		if order.Ask {
-			return done, Errorf(share.ErrRefused, "earlier versions of %q belong to %s", share.Escape(order.What), pn.describeOwner(owner)).
-				OfKind(kindOtherDevice).WithKey("", pn.ownerValues(owner))
-		}
-		others = pn.peerDisplayName(owner)
+	others, err := pn.checkOthersLosses(ctx, cl, []string{string(name)}, id, order)
+	if err != nil {
+		return done, err
 	}
 
 	done.Index, err = cl.Unpin(ctx, string(name), expect)
@@ -81,7 +82,7 @@ func (pn *Pinner) checkMayUnpin(ctx context.Context, cl Client, name string, ord
 	members, _ := cl.Members(ctx, wire.ReadStale) // after an error, this peer is no admin
 	r := Removal{IsKept: second.IsKept(), IsAdmin: pn.isAdminAmong(members), MayAsk: order.Ask}
 	owner := b.By
-	_, r.IsOwn = pn.listOtherPinners(cl, b)
+	_, r.IsOwn = pn.listOtherPinners(ctx, cl, b)
 	if second.IsKept() {
 		owner = findKeeper(members, second)
 	}
@@ -95,24 +96,27 @@ func (pn *Pinner) checkMayUnpin(ctx context.Context, cl Client, name string, ord
 	return nil
 }
 
-// findOwnerOfEarlier returns another device that loses an earlier version when a name is unpinned, or "".
-func (pn *Pinner) findOwnerOfEarlier(ctx context.Context, cl Client, name string) report.Peer {
-	history := cl.History(name)
-	for _, b := range history {
-		if b.ID.IsZero() {
-			break
-		}
-		if pn.isSelf(b.By) || b.ID == history[0].ID {
+// checkOthersLosses returns the other devices that lose a version when these names of a content are unpinned. If the user can be
+// asked, an earlier version of another device is an error.
+func (pn *Pinner) checkOthersLosses(ctx context.Context, cl Client, names []string, id content.ID, order UnpinOrder) (sharereport.Sentence, error) {
+	if others := pn.mentionOtherPinners(ctx, cl, names, id); len(others) > 0 {
+		return others, nil
+	}
+
+	for _, name := range names {
+		if IsSecondName(name) { // its earlier contents are versions of the main name
 			continue
 		}
-
-		pins, err := cl.PinsOf(ctx, []content.ID{b.ID}, wire.ReadStale)
-		hasOtherName := err == nil && len(pins) > 0
-		if !hasOtherName {
-			return b.By
+		switch owner := pn.findOwnerOfEarlier(ctx, cl, name); {
+		case owner == "":
+		case order.Ask:
+			return nil, Errorf(share.ErrRefused, "earlier versions of %q belong to %s", share.Escape(order.What), pn.describeOwner(owner)).
+				OfKind(kindOtherDevice).WithKey("", pn.ownerValues(owner))
+		default:
+			return pn.peerDisplayName(owner), nil
 		}
 	}
-	return ""
+	return nil, nil
 }
 
 // findKeeper returns the member for which a version is kept, or "".
@@ -182,13 +186,13 @@ func listEarlierVersions(ctx context.Context, cl Client, names []string, last co
 }
 
 // mentionOtherPinners lists the other peers that have pinned a content under these names.
-func (pn *Pinner) mentionOtherPinners(cl Client, names []string, id content.ID) (list sharereport.Sentence) {
+func (pn *Pinner) mentionOtherPinners(ctx context.Context, cl Client, names []string, id content.ID) (list sharereport.Sentence) {
 	listed := map[report.Peer]bool{}
 	for _, name := range names {
 		if second, _ := ParseSecondName(name); second.IsKept() {
 			continue // the device that has given this name does not rely on it
 		}
-		for _, p := range ListPinners(cl.History(name), id) {
+		for _, p := range ListPinners(readPinnersHistory(ctx, cl, name, id), id) {
 			if pn.isSelf(p) || listed[p] {
 				continue
 			}

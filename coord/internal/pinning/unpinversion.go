@@ -50,7 +50,7 @@ func (pn *Pinner) UnpinCurrentVersion(ctx context.Context, cl Client, name share
 	if err := pn.checkMayUnpin(ctx, cl, string(name), order); err != nil {
 		return nil, err
 	}
-	others := pn.mentionOtherPinners(cl, []string{string(name)}, current.ID)
+	others := pn.mentionOtherPinners(ctx, cl, []string{string(name)}, current.ID)
 	now, err := readBoundVersion(ctx, cl, name, current.Binding)
 	if err != nil {
 		return nil, err

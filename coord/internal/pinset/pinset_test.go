@@ -360,18 +360,6 @@ func golden(t *testing.T, file, got string) {
 	}
 }
 
-// Names yields the lookup form and the binding of each name after the given lookup form, in order. With "" it
-// yields all names. Do not change s during the loop.
-func (s *State) Names(after string) iter.Seq2[string, Binding] {
-	return func(yield func(string, Binding) bool) {
-		for n := range s.names.allFrom(func(n *name) int { return treatEqualAsLess(strings.Compare(n.lookupForm(), after)) }) {
-			if !yield(n.lookupForm(), s.makeBinding(n)) {
-				return
-			}
-		}
-	}
-}
-
 // Granted yields the peers with granted roles, sorted by peer ID.
 func (s *State) Granted() iter.Seq2[Peer, Roles] {
 	return func(yield func(Peer, Roles) bool) {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -189,6 +190,18 @@ func (s *State) NamesOf(id content.ID) iter.Seq2[string, Binding] {
 	}
 }
 
+// Names yields the lookup form and the binding of each name after the given lookup form, in order. With "" it
+// yields all names. Do not change s during the loop.
+func (s *State) Names(after string) iter.Seq2[string, Binding] {
+	return func(yield func(string, Binding) bool) {
+		for n := range s.names.allFrom(func(n *name) int { return treatEqualAsLess(strings.Compare(n.lookupForm(), after)) }) {
+			if !yield(n.lookupForm(), s.makeBinding(n)) {
+				return
+			}
+		}
+	}
+}
+
 // treatEqualAsLess turns the comparison result 0 into -1, so that table.allFrom skips the equal record.
 func treatEqualAsLess(compared int) int { return cmp.Or(compared, -1) }
 
@@ -206,6 +219,9 @@ func (s *State) Holders() []Member {
 func (s *State) Tombstone(p Peer) (Tombstone, bool) {
 	return copyIfFound(s.tombstones.get(0, func(t *Tombstone) int { return cmp.Compare(t.Peer, p) }))
 }
+
+// Tombstones returns the removals of members, sorted by peer ID.
+func (s *State) Tombstones() []Tombstone { return copyRecords(&s.tombstones) }
 
 // LastRemoval returns the log index of the latest tombstone, or 0.
 func (s *State) LastRemoval() (index uint64) {
@@ -268,9 +284,9 @@ func (s *State) VotesAtOnce(m Member) bool {
 	return false
 }
 
-// OpenTokens returns the keys of the invitations that work at a time, in Unix milliseconds.
+// OpenTokens returns the keys of the invitations that work at a time, in Unix milliseconds. The newest is first.
 func (s *State) OpenTokens(at int64) (keys []Key) {
-	for t := range s.tokens.all() {
+	for _, t := range slices.SortedFunc(s.tokens.all(), func(a, b *Token) int { return cmp.Compare(b.Index, a.Index) }) {
 		if t.UsedBy == "" && t.Expires > at {
 			keys = append(keys, t.Token)
 		}

@@ -12,7 +12,7 @@ import (
 // copy them back from a member that was offline, or protect another one as the first.
 const (
 	deletionsName = "deleted-versions.json"
-	deletionsMax  = wire.PageMax // the oldest are forgotten
+	deletionsMax  = wire.PageMax // for each name; the oldest are forgotten, except that of the first version
 )
 
 type deletion struct {
@@ -56,7 +56,8 @@ func (r *Replicator) IsFirstDeleted(lookup string, history []pinset.Binding) boo
 func (r *Replicator) forgetOutdatedDeletions() {
 	r.deletions.remove(func(d deletion) bool {
 		history := r.State.History(d.Lookup)
-		return d.isUndone(history) || (d.WasFirst && r.hasHistoryEndedSince(history, d.Index))
+		endsWithHistory := d.WasFirst || len(history) == 0
+		return d.isUndone(history) || (endsWithHistory && r.hasHistoryEndedSince(history, d.Index))
 	})
 }
 

@@ -35,7 +35,7 @@ func (r *Replicator) Discard(ids []content.ID, d Discard) {
 
 	d.at = time.Now()
 	for _, id := range ids {
-		if r.Copies.Has(id) && len(r.discards[id]) < labelsMax {
+		if r.Copies.Has(id) && len(r.discards[id]) < pinset.NamesPerPinMax {
 			r.discards[id] = append(r.discards[id], d)
 		}
 	}
@@ -144,5 +144,14 @@ func (r *Replicator) recordDeletion(d deletion) {
 		d.WasFirst = d.WasFirst || old.WasFirst
 		d.IsDelayed = d.IsDelayed && old.IsDelayed
 	}
-	r.deletions.add(d, isSame)
+
+	newer := 0
+	isSurplus := func(old deletion) bool {
+		if old.Lookup != d.Lookup {
+			return false
+		}
+		newer++
+		return newer >= deletionsMax && !old.WasFirst
+	}
+	r.deletions.add(d, isSame, isSurplus)
 }

@@ -14,11 +14,15 @@ import (
 // that it has. If the state confirms that one is the first, its label records that. Otherwise a stolen member could end its
 // protection by inventing an older one.
 
-// HasOnlyHad reports whether a name has had no other content since its history began.
+// MayBeCut reports whether the group's state may have forgotten entries before those of a history.
+func MayBeCut(history []pinset.Binding) bool { return len(history) >= pinset.HistoryMax }
+
+// HasOnlyHad reports whether a name has had no other content since its history began. It is false if that is unknown.
 func HasOnlyHad(history []pinset.Binding, id content.ID) bool {
 	removal := findRemoval(history)
+	hasBeginning := removal.Index > 0 || (len(history) > 0 && !MayBeCut(history))
 	isOther := func(b pinset.Binding) bool { return b.Index > removal.Index && !b.ID.IsZero() && b.ID != id }
-	return len(history) > 0 && !slices.ContainsFunc(history, isOther)
+	return hasBeginning && !slices.ContainsFunc(history, isOther)
 }
 
 // markFirst completes the field isFirst for the versions of a name, which are sorted newest first.

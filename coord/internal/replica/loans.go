@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
-	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -23,7 +22,6 @@ import (
 const (
 	loansName     = "lent-room.json"
 	displacedName = "displaced-versions.json"
-	loansMax      = wire.PageMax
 
 	// displacedReportedFor is how long a member's status has a name that has lost a version.
 	displacedReportedFor = 7 * 24 * time.Hour
@@ -45,6 +43,8 @@ type displacement struct {
 	At       time.Time      `json:"at"`
 	Capacity int64          `json:"capacity"` // of this member, at that time
 }
+
+func (d displacement) isOld() bool { return time.Since(d.At) >= displacedReportedFor }
 
 func (r *Replicator) findLoan(id content.ID) (_ loan, found bool) {
 	for _, l := range r.loans.find(func(l loan) bool { return l.ID == id }) {
@@ -202,7 +202,7 @@ func (r *Replicator) deleteDisplaced(ctx context.Context, l loan, now time.Time)
 		case x.isUnpinned:
 			r.releaseReplica(ctx, v.ID)
 		default:
-			r.displaced.add(displacement{Version: v, For: l.ID, At: now, Capacity: self.Capacity})
+			r.displaced.add(displacement{Version: v, For: l.ID, At: now, Capacity: self.Capacity}, displacement.isOld)
 			r.displaceVersion(ctx, x)
 		}
 	}
@@ -243,7 +243,7 @@ func (r *Replicator) isCopiedAgain(d displacement) bool {
 func (r *Replicator) ListDisplacingNames(state *pinset.State) (names []string) {
 	self, _ := state.Member(r.Self)
 	isRecent := func(d displacement) bool {
-		return time.Since(d.At) < displacedReportedFor && self.Capacity <= d.Capacity
+		return !d.isOld() && self.Capacity <= d.Capacity
 	}
 	for _, d := range r.displaced.find(isRecent) {
 		current, isPinned := state.Resolve(share.Name(d.Version.Name).Lookup())

@@ -176,9 +176,9 @@ func Open(ctx context.Context, c Config) *Replicator {
 
 		discardsApplied: make(chan struct{}),
 	}
-	r.deletions.open(c, deletionsName, deletionsMax)
-	r.loans.open(c, loansName, loansMax)
-	r.displaced.open(c, displacedName, loansMax)
+	r.deletions.open(c, deletionsName)
+	r.loans.open(c, loansName)
+	r.displaced.open(c, displacedName)
 	r.countLoans()
 	return r
 }

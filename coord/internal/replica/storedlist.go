@@ -11,23 +11,21 @@ import (
 )
 
 // storedListBytesMax limits the file of a storedList.
-const storedListBytesMax = 4 << 20
+const storedListBytesMax = 256 << 20
 
-// storedList is a short list that survives a restart, newest first. Its methods are safe for concurrent use. The zero value is
+// storedList is a list that survives a restart, newest first. Its methods are safe for concurrent use. The zero value is
 // empty, and must not be changed.
 type storedList[T any] struct {
-	path      string
-	lengthMax int // beyond that, the oldest entries are forgotten
-	log       *slog.Logger
+	path string
+	log  *slog.Logger
 
 	mu      sync.Mutex
 	entries []T // guarded by mu
 }
 
 // open only logs an error, because a member must go on without the list. The status names a damaged file.
-func (l *storedList[T]) open(c Config, name string, lengthMax int) {
+func (l *storedList[T]) open(c Config, name string) {
 	l.path = filepath.Join(c.Dir, name)
-	l.lengthMax = lengthMax
 	l.log = c.Log
 
 	var err error
@@ -56,7 +54,6 @@ func (l *storedList[T]) add(entry T, replaces ...func(T) bool) {
 		l.entries = slices.DeleteFunc(l.entries, matches)
 	}
 	l.entries = slices.Insert(l.entries, 0, entry)
-	l.entries = l.entries[:min(len(l.entries), l.lengthMax)]
 	l.save()
 }
 

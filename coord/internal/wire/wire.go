@@ -131,6 +131,8 @@ type Request struct {
 
 	After uint64 `json:"after,omitempty"` // for "log": return only the changes after this log index; for "discard" and "holding": log index at which the content was last unpinned or pinned
 	Limit int    `json:"limit,omitempty"` // for "pins", "members" and "log": maximum number of entries in the answer; 0 means PageMax
+	// Before is for "holding" with a name: return only the versions before this log index. See Answer.Before.
+	Before uint64 `json:"before,omitempty"`
 
 	Peer  pinset.Peer      `json:"peer,omitempty"`   // for "remove", "grant", "revoke", "vote" and "unvote"; for "members": return only the members after this one
 	Role  pinset.Roles     `json:"role,omitempty"`   // grant, revoke
@@ -250,6 +252,8 @@ type Answer struct {
 	MakingRoom   bool               `json:"making_room,omitempty"`   // it is about to choose them
 	// DamagedVersions are apart from Versions, so that no peer takes them for copies.
 	DamagedVersions []report.Version `json:"damaged_versions,omitempty"`
+	// Before is set if versions were left out. They are in the answer to a request with this value. Members up to 0.5.0 do not set it.
+	Before uint64 `json:"before,omitempty"`
 
 	Record *node.Envelope      `json:"record,omitempty"` // for joins: the founding record
 	Epochs []record.KnownEpoch `json:"epochs,omitempty"` // for joins: the records of later epochs
