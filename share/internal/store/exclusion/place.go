@@ -1,6 +1,7 @@
 package exclusion
 
 import (
+	"io/fs"
 	"path/filepath"
 	"slices"
 
@@ -11,8 +12,9 @@ import (
 // A pattern such as 2026/private names one entry, and would lose it when 2026 is renamed. So a share also records which entry that
 // is. It stays out as long as it keeps its own name.
 
-// placesMax limits the places of one pattern, because a build may make its directory anew each day.
-const placesMax = 16
+// A build may make its directory again many times a day. So whenever a pattern has gained placesBatch places, those whose entries
+// are gone are dropped. The first placesBatch always stay.
+const placesBatch = 16
 
 // UpdatePlaces returns the places for the patterns of e: those that it has, and those of the entries that its patterns name now.
 func UpdatePlaces(e catalog.Exclusion) (places []catalog.Place) {
@@ -24,7 +26,10 @@ func UpdatePlaces(e catalog.Exclusion) (places []catalog.Place) {
 	for _, pattern := range e.Patterns {
 		own := slices.DeleteFunc(slices.Clone(e.Places), func(p catalog.Place) bool { return p.Pattern != pattern })
 		if now, ok := findPlace(e.Dir, pattern, isExcluded); ok && !slices.Contains(own, now) {
-			own = append(own[:min(len(own), placesMax-1)], now)
+			if len(own) > placesBatch && len(own)%placesBatch == 0 {
+				own = append(own[:placesBatch], dropVacant(e.Dir, own[placesBatch:])...)
+			}
+			own = append(own, now)
 		}
 
 		for _, p := range own {
@@ -34,6 +39,28 @@ func UpdatePlaces(e catalog.Exclusion) (places []catalog.Place) {
 		}
 	}
 	return places
+}
+
+// dropVacant returns the places at which dir has an entry, or may get one. If a part of dir can't be read, it returns all.
+func dropVacant(dir string, places []catalog.Place) (kept []catalog.Place) {
+	isPresent := map[catalog.EntryMark]bool{}
+	err := filepath.WalkDir(disk.ResolveExistingLinks(dir), func(path string, e fs.DirEntry, err error) error {
+		if err == nil && e.IsDir() {
+			isPresent[readMark(path)] = true
+		}
+		return err
+	})
+	if err != nil {
+		return places
+	}
+
+	for _, p := range places {
+		isParentKept := slices.ContainsFunc(kept, func(other catalog.Place) bool { return other.Parent == p.Parent })
+		if isPresent[p.Itself] || (isPresent[p.Parent] && !isParentKept) {
+			kept = append(kept, p)
+		}
+	}
+	return kept
 }
 
 // findPlace returns false unless the pattern names one existing entry, which no exception brings back.
