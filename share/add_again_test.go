@@ -137,7 +137,7 @@ func TestAddAgainMakesAShareTheNewestOfItsName(t *testing.T) {
 	addKnown(t, l, first, "a")
 	addKnown(t, l, second, "b")
 	s := addTo(t, l, first, AddOptions{})
-	found, err := l.catalog.ByName(s.Name.Digest(), 10)
+	found, err := l.catalog.ByName(s.Name.Digest())
 	if err != nil || len(found) != 2 || found[0].Path != first {
 		t.Errorf("byName = %+v, %v, want %s first", found, err, first)
 	}

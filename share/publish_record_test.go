@@ -77,7 +77,7 @@ func TestAnotherShareOfANameKeepsItsRecord(t *testing.T) {
 	withdrawn("Report.pdf")
 	s := p.add(t, two, AddOptions{Name: "report.pdf"})
 	withdrawn()
-	records, err := p.lib.catalog.ByName(s.Name.Digest(), 8)
+	records, err := p.lib.catalog.ByName(s.Name.Digest())
 	if err != nil || len(records) != 1 {
 		t.Fatalf("%d shares of the name, %v", len(records), err)
 	}

@@ -73,7 +73,7 @@ func (pb *Publisher) unneededPublisherNameKey(k Keys) ([]multihash.Multihash, er
 	if k.publisher == "" || !pb.Node.HasIPFS() {
 		return nil, nil
 	}
-	same, err := pb.Catalog.ByName(k.name.Digest(), catalog.LookupMax)
+	same, err := pb.Catalog.ByName(k.name.Digest())
 	if err != nil || slices.ContainsFunc(same, func(r catalog.Record) bool { return publicManifestPublisher(pb.asAnnounced(r)) == k.publisher }) {
 		return nil, err
 	}

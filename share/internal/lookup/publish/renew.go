@@ -33,7 +33,7 @@ func (pb *Publisher) Renew(ctx context.Context) error {
 			continue // it was renewed together with another share of the same name
 		}
 
-		same, err := pb.Catalog.ByName(r.Name.Digest(), catalog.LookupMax)
+		same, err := pb.Catalog.ByName(r.Name.Digest())
 		if err != nil {
 			return err
 		}

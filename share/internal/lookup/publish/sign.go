@@ -12,7 +12,6 @@ import (
 	"github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/manifest"
-	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 	"golang.org/x/sync/errgroup"
@@ -72,7 +71,7 @@ func (pb *Publisher) signWithNextSeq(r *catalog.Record) error {
 	outrank(r.Seq)
 	outrank(withdrawal.Seq)
 
-	same, err := pb.Catalog.ByName(r.Name.Digest(), wire.MetaManifestsMax)
+	same, err := pb.Catalog.ByName(r.Name.Digest())
 	if err != nil {
 		return err
 	}

@@ -161,7 +161,7 @@ func (pb *Publisher) mustAnnounceWordOrName(digest [32]byte) (bool, error) {
 		return needed, err
 	}
 
-	shares, err := pb.Catalog.ByName(digest, catalog.LookupMax)
+	shares, err := pb.Catalog.ByName(digest)
 	if err != nil {
 		return false, err
 	}

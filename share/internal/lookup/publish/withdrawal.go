@@ -64,19 +64,14 @@ func (pb *Publisher) decideWithdrawal(changed catalog.Record, live iter.Seq2[cat
 }
 
 // hasRecordWithMinSeq reports whether one of these shares has a value record with the sequence number seq or a higher one.
-// LAN-only shares count only if lanOnly is true. It checks at most catalog.LookupMax shares.
+// LAN-only shares count only if lanOnly is true.
 func (pb *Publisher) hasRecordWithMinSeq(live iter.Seq2[catalog.Record, error], lanOnly bool, seq int64) (bool, error) {
-	n := 0
 	for r, err := range live {
 		if err != nil {
 			return false, err
 		}
 		if r.Seq >= seq && (lanOnly || !r.Scope.LANOnly) && pb.nameRecordForShare(r) != nil {
 			return true, nil
-		}
-		n++
-		if n == catalog.LookupMax {
-			break
 		}
 	}
 	return false, nil
@@ -86,7 +81,7 @@ func (pb *Publisher) hasRecordWithMinSeq(live iter.Seq2[catalog.Record, error], 
 // withdrawal. This is necessary if the newest of several shares with the same name has ended. It returns false if there
 // is no such share, so that the withdrawal must be published.
 func (pb *Publisher) renewIfStillShared(p pendingWithdrawal) (renewed bool, err error) {
-	same, err := pb.Catalog.ByName(p.Name.Digest(), catalog.LookupMax)
+	same, err := pb.Catalog.ByName(p.Name.Digest())
 	for _, r := range slices.Backward(same) { // the newest share stays the newest
 		r = pb.asAnnounced(r)
 		if err != nil || pb.nameRecordForShare(r) == nil || (r.Scope.LANOnly && !p.LANOnly) {

@@ -198,11 +198,11 @@ func (op *Opener) resolveIgnoringPath(ctx context.Context, w names.What, o lookO
 	if op.Book.Blocked("", w.ID) {
 		return m, report.Errorf("%s is blocked: %w", w.ID, report.ErrRefused)
 	}
-	records, err := op.Catalog.ByID(w.ID, 1)
+	r, isRecorded, err := op.Catalog.FirstByID(w.ID)
 	if err != nil {
 		return m, err
 	}
-	for _, r := range records {
+	if isRecorded {
 		m.Kind = cmp.Or(m.Kind, r.Kind)
 		m.Name = cmp.Or(m.Name, r.Share.Name)
 		m.origin.Scope = r.ScopeOfCopies()

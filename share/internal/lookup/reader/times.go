@@ -70,11 +70,8 @@ func (op *Opener) FetchTimes(ctx context.Context, m Resolved) (of func(names.Pat
 
 // findOwnShare returns the record of this peer that has the times and modes of m.
 func (op *Opener) findOwnShare(m Resolved) (_ catalog.Record, ok bool) {
-	shares, err := op.Catalog.ByID(m.ID, 1)
-	if err != nil || len(shares) == 0 {
-		return catalog.Record{}, false
-	}
-	return shares[0], true
+	r, ok, _ := op.Catalog.FirstByID(m.ID) // after an error, the published times count
+	return r, ok
 }
 
 // walkPublishedTimes downloads only those parts of the list of times that it needs.

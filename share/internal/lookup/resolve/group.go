@@ -9,7 +9,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/manifest"
-	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -154,7 +153,7 @@ func (q *Request) OfferMirrors(ctx context.Context, id content.ID, size int64) e
 		}
 		q.sources.TryMirror(ctx, u, id, size, true)
 	}
-	records, err := q.resolver.Catalog.ByID(id, wire.MetaManifestsMax)
+	records, err := q.resolver.Catalog.ByID(id)
 	if err != nil {
 		return err
 	}

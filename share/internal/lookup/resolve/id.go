@@ -78,15 +78,14 @@ func (q *Request) askOthersWhetherDir(ctx context.Context, c *Candidate, asked m
 // in the catalog, then asks sources until one knows them. It also starts the search for sources.
 func (q *Request) ResolveID(ctx context.Context) (Candidate, error) {
 	c := Candidate{ID: q.what.ID, Name: q.what.Name, Kind: q.what.Kind, Size: -1}
-	records, err := q.resolver.Catalog.ByID(c.ID, 1)
+	r, isRecorded, err := q.resolver.Catalog.FirstByID(c.ID)
 	if err != nil {
 		return c, err
 	}
-	for _, r := range records {
+	if isRecorded {
 		q.fillMissingMetadata(&c, r.Share.Name, r.Kind, r.Envelope)
 		c.Scope = r.ScopeOfCopies()
-	}
-	if len(records) == 0 {
+	} else {
 		if h, ok, err := q.resolver.Replica(c.ID); err != nil {
 			return c, err
 		} else if ok && !h.Damaged { // the replica is complete
@@ -110,7 +109,7 @@ func (q *Request) ResolveID(ctx context.Context) (Candidate, error) {
 		q.sources.TryPeer(ctx, p)
 	}
 	members := q.resolver.listPinSources(c.ID)
-	if len(records) > 0 {
+	if isRecorded {
 		q.sources.AddFallbackPeers(members) // the shared file may be gone
 		return c, nil
 	}
@@ -274,7 +273,7 @@ const manifestWait = 2 * time.Second
 // ManifestOf looks for the manifest of a directory in the catalog, and at the sources of the directory. This
 // is necessary if the directory was found in the index of a group, because the index has no manifests.
 func (q *Request) ManifestOf(ctx context.Context, id content.ID) (e node.Envelope) {
-	records, _ := q.resolver.Catalog.ByID(id, ProbeParallel)
+	records, _ := q.resolver.Catalog.ByID(id)
 	for _, r := range records {
 		if r.Envelope != nil {
 			return *r.Envelope

@@ -191,7 +191,7 @@ func (s *search) askTwiceIfNeeded(ctx context.Context) {
 }
 
 func (s *search) searchOwnShares() error {
-	records, err := s.resolver.Catalog.ByName(s.name.Digest(), wire.MetaManifestsMax)
+	records, err := s.resolver.Catalog.ByName(s.name.Digest())
 	if err != nil {
 		return err
 	}

@@ -90,7 +90,7 @@ func (s *search) scanOwnShares(ctx context.Context) (Scanned, error) {
 	}
 
 	for _, dir := range scanned.Dirs {
-		namesakes, _ := s.searcher.Catalog.ByName(dir.Name.Digest(), 2) // after an error, the result has a short ID
+		namesakes, _ := s.searcher.Catalog.ByName(dir.Name.Digest()) // after an error, the result has a short ID
 		hasNamesake := len(namesakes) != 1
 		s.addEntries(self, whereLocal, dir.Envelope.Sender, wire.DirOf(dir.ID, dir.Name, hasNamesake, dir.Entries))
 	}

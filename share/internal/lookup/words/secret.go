@@ -44,7 +44,7 @@ func (in *Interpreter) hasOwnName(text string) bool {
 	if err != nil {
 		return false
 	}
-	records, _ := in.Catalog.ByName(w.Name.Digest(), 1) // none after an error
+	records, _ := in.Catalog.ByName(w.Name.Digest()) // none after an error
 	return len(records) > 0
 }
 

@@ -213,8 +213,9 @@ type addJob struct {
 	key      catalog.Key
 	previous catalog.Record // the share to replace; its Key is 0 if there is none
 	// known has the records of path that were read just before a run that only compares. Otherwise it is nil.
-	known  *catalog.PathRecords
-	others otherRecords
+	known      *catalog.PathRecords
+	others     otherRecords
+	equalFiles equalFiles
 	// reading limits the files that concurrent jobs read, by their total size; nil: no limit.
 	reading *semaphore.Weighted
 

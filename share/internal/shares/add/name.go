@@ -11,16 +11,13 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// namesakesMax is how many shares of one name FindNameHolder looks at.
-const namesakesMax = 32
-
 // FindNameHolder implements Library.FindNameHolder of package share.
 func (ad *Adder) FindNameHolder(path string, o Options) (holder report.Share, found bool) {
 	name, err := names.ParseName(cmp.Or(o.Name, filepath.Base(path)))
 	if err != nil || ad.Access.IsPrivate(o.Scope) {
 		return holder, false
 	}
-	namesakes, _ := ad.Catalog.ByName(name.Digest(), namesakesMax) // adding fails as well if the catalog can't be read
+	namesakes, _ := ad.Catalog.ByName(name.Digest()) // adding fails as well if the catalog can't be read
 	newest := slices.IndexFunc(namesakes, func(r catalog.Record) bool {
 		isServed := r.HeldBack == o.HeldBack && !r.Term.HasExpired(time.Now())
 		isForOthers := r.Own && !r.Kept

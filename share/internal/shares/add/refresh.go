@@ -177,21 +177,43 @@ func (a *addJob) warnAndLiftRestriction(ctx context.Context, s report.Share) {
 		return
 	}
 	a.takeOutOfWiderDirs(ctx, s)
+	a.warnOfOverlaps(s)
+}
+
+// overlapsNamedMax is how many other shares the warnings of one job name. The rest are counted.
+const overlapsNamedMax = 20
+
+// warnOfOverlaps warns of the shares that give files of s to other people than s does.
+func (a *addJob) warnOfOverlaps(s report.Share) {
+	ad := a.adder
 	others, err := ad.Catalog.Overlapping(s)
 	if err != nil { // only log it, because the path is already shared
 		ad.Log.Warn("checking for other shares with the same content failed", "path", s.Path, "err", err)
 	}
+
+	count := 0
+	warnf := func(key, format string, args ...any) {
+		count++
+		if count <= overlapsNamedMax {
+			a.warnf(key, format, args...)
+		}
+	}
+	who := ad.Access.DescribeScope
 	for _, r := range others {
 		isPartOfOther := s.Kind == names.KindFile || len(r.Path) < len(s.Path)
 		isWithheld := isPartOfOther && access.HasFixedListing(r) && ad.Access.Widens(r.Share, *s.ScopeOfCopies())
 		switch {
 		case isWithheld:
-			a.warnf("add.in_download", "this device no longer passes it on with the download %s, but other devices may still share it", names.Escape(r.Path))
+			warnf("add.in_download", "this device no longer passes it on with the download %s, but other devices may still share it", names.Escape(r.Path))
 		case s.Scope.Wider(r.Scope):
-			a.warnf("add.now_wider", "%s is shared with %s, but the same content is now also shared with %s", names.Escape(r.Path), who(r.Scope), who(s.Scope))
+			warnf("add.now_wider", "%s is shared with %s, but the same content is now also shared with %s", names.Escape(r.Path), who(r.Scope), who(s.Scope))
 		case r.Scope.Wider(s.Scope):
-			a.warnf("add.also_shared", "the same content is also shared with %s through %s", who(r.Scope), names.Escape(r.Path))
+			warnf("add.also_shared", "the same content is also shared with %s through %s", who(r.Scope), names.Escape(r.Path))
 		}
+	}
+
+	if count > overlapsNamedMax {
+		a.warnf("add.also_shared", "further shares that give the same content to other people: %d", count-overlapsNamedMax)
 	}
 }
 

@@ -22,20 +22,24 @@ func (a *addJob) findFileRestriction(path string, now disk.Identity, id content.
 		return nil, nil
 	}
 
-	files, shares, err := ad.Catalog.Files(id)
+	files, err := a.equalFiles.listSameFile(ad.Catalog, id, now)
 	if err != nil {
 		return nil, err
 	}
 	var found []catalog.Restriction
-	for i, r := range shares {
-		if !files[i].Identity.SameFile(now) || !r.Owner.IsZero() {
+	for _, f := range files {
+		r, isComplete, err := ad.Catalog.Share(f.Share)
+		if err != nil {
+			return nil, err
+		}
+		if !isComplete || !r.Owner.IsZero() {
 			continue
 		}
 		restriction := a.restrictionOfShare(r)
 		switch {
 		case r.Own && !a.leavesOut(path, restriction):
 			return nil, nil // the user gives this file to the same people already
-		case r.Own || files[i].Path == path:
+		case r.Own || f.Path == path:
 			found = append(found, restriction)
 		}
 	}
@@ -82,6 +86,35 @@ func (a *addJob) findSavedDownload(path string, id content.ID) (*catalog.Restric
 		}
 	}
 	return nil, nil
+}
+
+// equalFilesMin is the number of files with one content from which a job reads their records only once.
+const equalFilesMin = 64
+
+// equalFiles caches the records of the contents that many files have. Otherwise a directory of equal files would take
+// quadratic time.
+type equalFiles struct {
+	byID sync.Map // content.ID → map[uint64][]catalog.File, by the numbers of the inodes
+}
+
+// listSameFile returns the records that the file with this identity and content has under any path.
+func (e *equalFiles) listSameFile(c *catalog.Catalog, id content.ID, file disk.Identity) ([]catalog.File, error) {
+	isOther := func(f catalog.File) bool { return !f.Identity.SameFile(file) }
+	if byInode, isCached := e.byID.Load(id); isCached {
+		return slices.DeleteFunc(slices.Clone(byInode.(map[uint64][]catalog.File)[file.Ino]), isOther), nil
+	}
+
+	all, err := c.AllFiles(id)
+	if len(all) >= equalFilesMin {
+		byInode := map[uint64][]catalog.File{}
+		for _, f := range all {
+			if f.Identity.Ino != 0 {
+				byInode[f.Identity.Ino] = append(byInode[f.Identity.Ino], f)
+			}
+		}
+		e.byID.Store(id, byInode)
+	}
+	return slices.DeleteFunc(all, isOther), err
 }
 
 // omittedMax limits how many of the files that scans have left out are remembered. If there are more, some

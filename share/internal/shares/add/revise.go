@@ -76,6 +76,9 @@ func (a *addJob) limitScanToFiles(files []string) error {
 			if err != nil {
 				return err
 			}
+			if len(same) == catalog.InodeRecordsMax {
+				return watch.ErrWhole // the file may have further links
+			}
 			for _, f := range same {
 				if f.Share == old.Key && !slices.Contains(l.paths, f.Path) {
 					l.paths = append(l.paths, f.Path)

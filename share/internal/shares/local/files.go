@@ -101,28 +101,19 @@ func (fl *Files) openFirstAllowedCopy(ctx context.Context, id content.ID, found 
 	if fl.Book.Blocked("", id) {
 		return nil, report.Errorf("%s: %w", id, reason)
 	}
-	for i, f := range found.Files {
-		if !allow(found.Shares[i]) {
+	for i, r := range found.Shares {
+		if !allow(r) {
 			continue
 		}
-		h, err := fl.openIfUnchanged(ctx, f, patient)
+		h, err := fl.openFirstUnchanged(ctx, r, found.FilesIn(i), patient)
 		if err == nil {
 			return h, nil
 		}
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
-		if errors.Is(err, ErrRereading) || errors.Is(err, disk.ErrSilent) {
+		if reason == report.ErrNotShared || err != report.ErrModified {
 			reason = err
-			continue
-		}
-		if reason == report.ErrNotShared {
-			reason = report.ErrModified
-		}
-		fl.doubt(found.Shares[i])
-		fl.Log.Info("shared file can't be served", "path", f.Path, "id", id, "err", err)
-		if errors.Is(err, report.ErrModified) || (errors.Is(err, fs.ErrNotExist) && fl.isDiskMounted(f)) {
-			fl.Publisher.WithdrawModified(found.Shares[i])
 		}
 	}
 	f, err := fl.Replica(id)
@@ -133,6 +124,34 @@ func (fl *Files) openFirstAllowedCopy(ctx context.Context, id content.ID, found 
 		return nil, err
 	}
 	return replica{f, fl}, nil
+}
+
+// openFirstUnchanged opens one of the equal files of the share r. If it can't, it returns report.ErrModified, or the reason why
+// a later try may succeed.
+func (fl *Files) openFirstUnchanged(ctx context.Context, r catalog.Record, equal iter.Seq[catalog.File], patient bool) (*sharedFile, error) {
+	reason := report.ErrModified
+	isReported := false
+	for f := range equal {
+		h, err := fl.openIfUnchanged(ctx, f, patient)
+		switch {
+		case err == nil || ctx.Err() != nil:
+			return h, err
+		case errors.Is(err, ErrRereading) || errors.Is(err, disk.ErrSilent):
+			reason = err
+		case !isReported:
+			isReported = true
+			fl.reportUnservable(r, f, err)
+		}
+	}
+	return nil, reason
+}
+
+func (fl *Files) reportUnservable(r catalog.Record, f catalog.File, err error) {
+	fl.doubt(r)
+	fl.Log.Info("shared file can't be served", "path", f.Path, "id", f.ID, "err", err)
+	if errors.Is(err, report.ErrModified) || (errors.Is(err, fs.ErrNotExist) && fl.isDiskMounted(f)) {
+		fl.Publisher.WithdrawModified(r)
+	}
 }
 
 // isDiskMounted reports whether the disk of a missing file is still mounted. If it is, the file was deleted or moved.
@@ -210,7 +229,7 @@ func (fl *Files) chainingValues(id content.ID, size int64, level byte, first, co
 type AdoptableShares struct{ Files *Files }
 
 func (a AdoptableShares) adoptableRecords(id content.ID, kind names.Kind) ([]catalog.Record, error) {
-	records, err := a.Files.Catalog.ByID(id, catalog.LookupMax)
+	records, err := a.Files.Catalog.ByID(id)
 	return slices.DeleteFunc(records, func(r catalog.Record) bool {
 		return r.Kind != kind || a.Files.IsTemporary(r.Path) || !access.IsPublicForGood(r)
 	}), err

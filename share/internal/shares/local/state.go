@@ -137,20 +137,23 @@ func (fl *Files) StateForPeer(r catalog.Record) report.State {
 
 // HasShare reports whether a share on this machine has the content with this ID. It does not read the files.
 func (fl *Files) HasShare(id content.ID) (bool, error) {
-	records, err := fl.Catalog.ByID(id, catalog.LookupMax)
+	records, err := fl.Catalog.ByID(id)
 	if err != nil {
 		return false, err
 	}
 	if slices.ContainsFunc(records, fl.Servable) {
 		return true, nil
 	}
-	files, shares, err := fl.Catalog.Files(id)
-	for i, f := range files {
-		if shares[i].ID == id {
+	found, err := fl.Catalog.SharesWith(id)
+	for i, r := range found.Shares {
+		if r.ID == id {
 			continue // Servable has already checked the shares that consist of this file alone
 		}
-		if info, err := fl.Silence.Stat(f.Identity.Dev, f.Path, disk.OwnerPatience); err == nil && (info.Size() == f.Identity.Size || f.Identity.MayHaveGrown(disk.IdentityOf(info))) {
-			return true, nil
+		for f := range found.FilesIn(i) {
+			info, err := fl.Silence.Stat(f.Identity.Dev, f.Path, disk.OwnerPatience)
+			if err == nil && (info.Size() == f.Identity.Size || f.Identity.MayHaveGrown(disk.IdentityOf(info))) {
+				return true, nil
+			}
 		}
 	}
 	return false, err

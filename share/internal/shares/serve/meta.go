@@ -2,10 +2,12 @@ package serve
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
@@ -82,18 +84,19 @@ func (s *Server) answerWithManifests(ctx context.Context, w io.Writer, q wire.Me
 	}
 
 	end := wire.MetaAnswer{End: true}
+	written := 0
 	for _, r := range records {
-		if s.Access.WithholdsListing(r, from) {
+		if written == wire.MetaManifestsMax {
+			break
+		}
+		if !from.Allows(r) || s.Access.WithholdsListing(r, from) {
 			continue
 		}
-		if r.Scope.ByID && from.Allows(r) { // with the manifest, the asker would pass the content on by its name
+		if r.Scope.ByID { // with the manifest, the asker would pass the content on by its name
 			end.Kind = r.Kind
 			continue
 		}
-		if !from.Allows(r) || s.Book.Blocked("", r.ID) {
-			continue
-		}
-		if r.Envelope == nil || time.Until(r.Expires) < 0 {
+		if s.Book.Blocked("", r.ID) || r.Envelope == nil || time.Until(r.Expires) < 0 {
 			continue
 		}
 
@@ -107,6 +110,7 @@ func (s *Server) answerWithManifests(ctx context.Context, w io.Writer, q wire.Me
 		if err := writeManifest(w, r, from); err != nil {
 			return err
 		}
+		written++
 	}
 
 	if id, err := content.Parse(q.ID); q.Op == wire.OpID && err == nil {
@@ -168,7 +172,9 @@ func (s *Server) requestedShares(q wire.MetaRequest) ([]catalog.Record, error) {
 		if err != nil || d.Code != multihash.SHA2_256 || len(d.Digest) != 32 {
 			return nil, errors.New("key is no name's")
 		}
-		return s.Catalog.ByName([32]byte(d.Digest), wire.MetaManifestsMax)
+		named, err := s.Catalog.ByName([32]byte(d.Digest))
+		slices.SortStableFunc(named, compareRelevance)
+		return named, err
 
 	case wire.OpID, wire.OpNewest:
 		id, err := content.Parse(q.ID)
@@ -178,7 +184,19 @@ func (s *Server) requestedShares(q wire.MetaRequest) ([]catalog.Record, error) {
 		if q.Op == wire.OpNewest {
 			return s.Catalog.ByLinked(id)
 		}
-		return s.Catalog.ByID(id, wire.MetaManifestsMax)
+		return s.Catalog.ByID(id)
 	}
 	return nil, errors.New(wire.ErrorUnknownOp)
+}
+
+// compareRelevance sorts the shares of a name so that a full answer has those that the name means: this peer's own before its
+// downloads, and the latest version first.
+func compareRelevance(a, b catalog.Record) int {
+	switch {
+	case a.Own == b.Own:
+		return cmp.Compare(b.Seq, a.Seq)
+	case a.Own:
+		return -1
+	}
+	return 1
 }

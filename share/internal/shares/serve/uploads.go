@@ -12,12 +12,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// endedMax is the number of ended uploads that are remembered, and contentsMax the number of contents that
-// are counted for one upload.
-const (
-	endedMax    = 100
-	contentsMax = 10_000
-)
+// endedMax is the number of ended uploads that are remembered.
+const endedMax = 100
 
 // uploads counts the traffic to each peer that has a data stream open. Its methods are safe for concurrent
 // use.
@@ -33,8 +29,8 @@ type upload struct {
 	report.Upload
 	streams int
 	askers  report.Window
-	sent    map[content.ID]bool
-	listing content.ID // the last directory whose listing the peer has requested
+	sent    map[[8]byte]bool // the beginnings of the content IDs
+	listing content.ID       // the last directory whose listing the peer has requested
 }
 
 func (u *upload) hasProgress() bool { return u.Bytes > 0 || u.FromOthers > 0 }
@@ -44,7 +40,7 @@ func (u *uploads) beginStream(p peer.ID, via node.Via) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.byPeer[p] == nil {
-		u.byPeer[p] = &upload{Upload: report.Upload{Peer: p, OnlyLooked: true}, sent: map[content.ID]bool{}}
+		u.byPeer[p] = &upload{Upload: report.Upload{Peer: p, OnlyLooked: true}, sent: map[[8]byte]bool{}}
 	}
 	u.byPeer[p].streams++
 	u.byPeer[p].Via = via
@@ -85,10 +81,8 @@ func (u *uploads) countSent(p peer.ID, id content.ID, bytes int, isFile bool) {
 	if isFile && bytes > 0 {
 		to.OnlyLooked = false
 	}
-	if len(to.sent) < contentsMax {
-		to.sent[id] = true
-		to.Contents = len(to.sent)
-	}
+	to.sent[[8]byte(id[:])] = true
+	to.Contents = len(to.sent)
 	now := time.Now()
 	if n := len(to.askers); n == 0 || now.Sub(to.askers[n-1].At) >= report.ProgressEvery {
 		to.askers.Rate(now, to.Bytes)

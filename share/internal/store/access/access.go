@@ -125,11 +125,11 @@ func (ru *Rules) MayReadReplica(id content.ID, from Asker) bool {
 // ScopeFor returns the scope that is reported to an asker for the content with this ID: the least restrictive
 // scope of the shares and running downloads that the asker may know of, or nil.
 func (ru *Rules) ScopeFor(id content.ID, from Asker) (*report.Scope, error) {
-	files, shares, err := ru.Catalog.Files(id)
+	found, err := ru.Catalog.SharesWith(id)
 	if err != nil {
 		return nil, err
 	}
-	shares = ru.DropWithheld(catalog.Holders{Files: files, Shares: shares}, from).Shares
+	shares := ru.DropWithheld(found, from).Shares
 	if scope := combineScopes(slices.DeleteFunc(shares, not(from.Allows)), from.ScopeToTell); scope != nil {
 		return scope, nil
 	}

@@ -45,22 +45,17 @@ func (ru *Rules) Widens(dir report.Share, restriction report.Scope) bool {
 }
 
 // DropWithheld returns found without the files that their directories must not give to the asker.
-func (ru *Rules) DropWithheld(found catalog.Holders, from Asker) (rest catalog.Holders) {
+func (ru *Rules) DropWithheld(found catalog.Holders, from Asker) catalog.Holders {
 	if !slices.ContainsFunc(found.Shares, mayWithhold) {
 		return found
 	}
 
-	for i, r := range found.Shares {
-		asksAsDevice := r.Stage == catalog.StageSynced && ru.Synced(r.Path, from.ID) // strangers must not cause reading
-		if asksAsDevice && ru.SyncExcludes(r.Path, found.Files[i].Path) {
-			continue
+	return found.Without(func(r catalog.Record, f catalog.File) bool {
+		if r.Stage == catalog.StageSynced {
+			return ru.Synced(r.Path, from.ID) && ru.SyncExcludes(r.Path, f.Path) // strangers must not cause reading
 		}
-		if !ru.isWithheld(found, i) || ru.copiesPin(r, from) {
-			rest.Files = append(rest.Files, found.Files[i])
-			rest.Shares = append(rest.Shares, r)
-		}
-	}
-	return rest
+		return ru.isWithheld(r, f) && !ru.copiesPin(r, from)
+	})
 }
 
 // mayWithhold reports whether some files of a share may be for fewer people than the share itself.
@@ -68,10 +63,8 @@ func mayWithhold(r catalog.Record) bool {
 	return r.Stage == catalog.StageSynced || r.IsForPin() || HasFixedListing(r)
 }
 
-// isWithheld reports whether the file with index i is restricted beyond its directory. After an error it is.
-func (ru *Rules) isWithheld(found catalog.Holders, i int) bool {
-	dir := found.Shares[i]
-	f := found.Files[i]
+// isWithheld reports whether a file is restricted beyond its directory. After an error it is.
+func (ru *Rules) isWithheld(dir catalog.Record, f catalog.File) bool {
 	if dir.IsForPin() && ru.isRestrictedSincePin(dir) {
 		return true
 	}

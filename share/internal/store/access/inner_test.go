@@ -15,9 +15,9 @@ import (
 
 // dirServes reports whether the directory of addDir serves a content to an asker that may download the directory.
 func (f fixture) dirServes(id content.ID, to Asker) bool {
-	files, shares, err := f.Catalog.Files(id)
+	found, err := f.Catalog.SharesWith(id)
 	f.must(err)
-	rest := f.DropWithheld(catalog.Holders{Files: files, Shares: shares}, to)
+	rest := f.DropWithheld(found, to)
 	return slices.ContainsFunc(rest.Shares, func(r catalog.Record) bool { return r.ID == dirID })
 }
 

@@ -156,7 +156,7 @@ func (ru *Rules) FindNamedShare(share wire.ShareRef, from Asker) (_ catalog.Reco
 	return catalog.Record{}, false
 }
 
-// swarmCandidatesMax is how many content IDs, and how many records of each, are compared with a reference.
+// swarmCandidatesMax is how many content IDs with the same beginning are compared with a reference.
 const swarmCandidatesMax = 64
 
 func (ru *Rules) listPossibleIDs(share wire.ShareRef) []content.ID {
@@ -169,6 +169,6 @@ func (ru *Rules) listPossibleIDs(share wire.ShareRef) []content.ID {
 }
 
 func (ru *Rules) listRecords(id content.ID) []catalog.Record {
-	records, _ := ru.Catalog.ByID(id, swarmCandidatesMax) // after an error, the asker downloads alone
+	records, _ := ru.Catalog.ByID(id) // after an error, the asker downloads alone
 	return records
 }

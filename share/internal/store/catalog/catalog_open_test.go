@@ -115,7 +115,7 @@ func TestOpenGoesOnWithAReplacement(t *testing.T) {
 		if held, _, _ := c.Files(sharetest.NumberID(1)); len(held) != 0 {
 			t.Errorf("%s: the old content is served", when)
 		}
-		if named, _ := c.ByName(names.Name("a").Digest(), 10); len(named) != 1 {
+		if named, _ := c.ByName(names.Name("a").Digest()); len(named) != 1 {
 			t.Errorf("%s: %d shares of the name", when, len(named))
 		}
 	}

@@ -141,7 +141,7 @@ func TestFinishReplacesTheShareAtItsPath(t *testing.T) {
 		t.Errorf("after three shares of one path: %v, want %v", got, want)
 	}
 	for i := 1; i <= 3; i++ {
-		named, err := c.ByName(names.Name(fmt.Sprintf("name %d", i)).Digest(), 10)
+		named, err := c.ByName(names.Name(fmt.Sprintf("name %d", i)).Digest())
 		if err != nil || len(named) != i/3 {
 			t.Errorf("name %d finds %d shares, %v", i, len(named), err)
 		}
@@ -234,11 +234,10 @@ func TestIndexesFindSharesNewestFirst(t *testing.T) {
 		return strings.Join(s, " ")
 	}
 	for _, tt := range []struct{ what, got, want string }{
-		{"name in any case", paths(c.ByName(names.Name("REPORT.pdf").Digest(), 10)), "/9 /7 /4 /3 /1 /0"},
-		{"three of them", paths(c.ByName(names.Name("report.pdf").Digest(), 3)), "/9 /7 /4"},
-		{"ID", paths(c.ByID(sharetest.NumberID(0), 10)), "/8 /4 /2 /0"},
-		{"unknown name", paths(c.ByName(names.Name("none").Digest(), 10)), ""},
-		{"unknown ID", paths(c.ByID(sharetest.NumberID(5), 10)), ""},
+		{"name in any case", paths(c.ByName(names.Name("REPORT.pdf").Digest())), "/9 /7 /4 /3 /1 /0"},
+		{"ID", paths(c.ByID(sharetest.NumberID(0))), "/8 /4 /2 /0"},
+		{"unknown name", paths(c.ByName(names.Name("none").Digest())), ""},
+		{"unknown ID", paths(c.ByID(sharetest.NumberID(5))), ""},
 	} {
 		if tt.got != tt.want {
 			t.Errorf("by %s: %q, want %q", tt.what, tt.got, tt.want)
@@ -290,33 +289,6 @@ func TestSharesPagesThroughChanges(t *testing.T) {
 	}
 	for range c.Shares() {
 		t.Error("a share is left")
-	}
-}
-
-func TestFilesOfManyHoldersFindsEveryShare(t *testing.T) {
-	c := newCatalog(t)
-	var same []HashedFile
-	for i := range 3 * holdersMax {
-		same = append(same, numberFile(fmt.Sprintf("/dir/%03d", i), 1))
-	}
-	dir := putShareOf(t, c, "/dir", "dir", sharetest.NumberID(2), same...)
-	if _, err := c.Begin("/half"); err != nil {
-		t.Fatal(err)
-	}
-	one := putShareOf(t, c, "/one", "one", sharetest.NumberID(1), numberFile("/one", 1))
-	held, shares, err := c.Files(sharetest.NumberID(1))
-	if err != nil || len(held) != len(shares) {
-		t.Fatalf("%d files, %d shares, %v", len(held), len(shares), err)
-	}
-	count := map[Key]int{}
-	for i, h := range held {
-		count[h.Share]++
-		if h.Share != shares[i].Key {
-			t.Errorf("file %s stands beside share %s", h.Path, shares[i].Path)
-		}
-	}
-	if want := map[Key]int{dir.Key: holdersMax, one.Key: 1}; !cmp.Equal(count, want) {
-		t.Errorf("files by share: %v, want %v", count, want)
 	}
 }
 

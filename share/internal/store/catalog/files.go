@@ -3,10 +3,8 @@ package catalog
 import (
 	"bytes"
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"iter"
-	"strings"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -136,44 +134,6 @@ func (c *Catalog) UpdateFileIf(f File, id content.ID) error {
 	})
 }
 
-// Limits for a search for the files with one content ID. The files of each share are limited separately, so
-// that a directory with many copies, such as empty files, does not hide the other shares. The requesting peer
-// may be allowed to see only one of these shares.
-const (
-	holdersMax       = 16 // files of one share
-	holdingSharesMax = 64
-)
-
-// Files returns the files with this content ID in all shares and records of pins, and the record of each file. It
-// leaves out synced folders, offers and links, because they must not restrict who gets an equal file elsewhere.
-func (c *Catalog) Files(id content.ID) (files []File, shares []Record, err error) {
-	found, err := c.FilesOf([]content.ID{id})
-	for i, r := range found[id].Shares {
-		if r.Stage == StageLive || r.IsForPin() {
-			files, shares = append(files, found[id].Files[i]), append(shares, r)
-		}
-	}
-	return files, shares, err
-}
-
-// FilesByShortID is Files for the first content ID that begins with these hex digits.
-func (c *Catalog) FilesByShortID(prefix string) ([]File, []Record, error) {
-	var id content.ID
-	lowest, err := hex.DecodeString(prefix + strings.Repeat("0", len(prefix)%2))
-	if err != nil {
-		return nil, nil, err
-	}
-	err = c.db.View(func(tx *bbolt.Tx) error {
-		key, _ := tx.Bucket(bucketContents).Cursor().Seek(lowest)
-		copy(id[:], key)
-		return nil
-	})
-	if err != nil || !strings.HasPrefix(id.Hex(), prefix) {
-		return nil, nil, err
-	}
-	return c.Files(id)
-}
-
 // ContentsOfShare calls fn with the content IDs and sizes of a share's files, including its listing, in the
 // order of their paths.
 func (c *Catalog) ContentsOfShare(key Key, fn func(id content.ID, size int64)) error {
@@ -229,9 +189,8 @@ func (c *Catalog) FilesFrom(key Key, path string) iter.Seq2[File, error] {
 	return files.iterateRecords(c.db, key.Bytes(), append(key.Bytes(), path...), false)
 }
 
-// inodeTries limits the number of records that are read for one inode. Each share and path of a file has its
-// own record.
-const inodeTries = 16
+// InodeRecordsMax limits the result of ByInode. Each share and path of a file has its own record.
+const InodeRecordsMax = 16
 
 func inodeKey(f disk.Identity, key Key, path string) []byte {
 	b := binary.BigEndian.AppendUint64(nil, f.Dev)
@@ -259,12 +218,13 @@ type Inode struct {
 	Scanned time.Time
 }
 
-// ByInode returns up to inodeTries records of files that have the inode of f, in all completely added shares.
+// ByInode returns the records of files that have the inode of f, in all completely added shares. If it returns InodeRecordsMax
+// records, there may be more.
 func (c *Catalog) ByInode(f disk.Identity) ([]Inode, error) {
 	prefix := inodeKey(f, 0, "")[:16]
 	return queryInReadTx(c.db, func(tx *bbolt.Tx) (found []Inode, _ error) {
 		cursor := tx.Bucket(bucketInodes).Cursor()
-		for k, _ := cursor.Seek(prefix); bytes.HasPrefix(k, prefix) && len(found) < inodeTries; k, _ = cursor.Next() {
+		for k, _ := cursor.Seek(prefix); bytes.HasPrefix(k, prefix) && len(found) < InodeRecordsMax; k, _ = cursor.Next() {
 			v := tx.Bucket(bucketFiles).Get(k[16:])
 			r, ok, err := shares.getInTx(tx, k[16:24])
 			if err != nil {
@@ -281,87 +241,4 @@ func (c *Catalog) ByInode(f disk.Identity) ([]Inode, error) {
 		}
 		return found, nil
 	})
-}
-
-// Holders lists the files with one content ID in all shares, owned records and synced folders. Shares[i] is the share that
-// contains Files[i].
-type Holders struct {
-	Files  []File
-	Shares []Record
-}
-
-// FilesOf returns the files with each of several content IDs. It reads each share only once, because reading
-// the shares takes most of the time for the small files of a directory. IDs without a file are not in the
-// result.
-func (c *Catalog) FilesOf(ids []content.ID) (map[content.ID]Holders, error) {
-	return queryInReadTx(c.db, func(tx *bbolt.Tx) (map[content.ID]Holders, error) {
-		found := map[content.ID]Holders{}
-		shares := liveShares{tx, tx.Bucket(bucketContents).Cursor(), tx.Bucket(bucketFiles), map[Key]*Record{}}
-		for _, id := range ids {
-			if _, again := found[id]; again {
-				continue
-			}
-			l, err := shares.locateContent(id)
-			if err != nil {
-				return nil, err
-			}
-			if len(l.Files) > 0 {
-				found[id] = l
-			}
-		}
-		return found, nil
-	})
-}
-
-type liveShares struct {
-	tx       *bbolt.Tx
-	contents *bbolt.Cursor
-	files    *bbolt.Bucket
-	read     map[Key]*Record // the shares read so far; nil for a share that is not completely added
-}
-
-func (s *liveShares) get(key Key) (*Record, error) {
-	if r, ok := s.read[key]; ok {
-		return r, nil
-	}
-	r, ok, err := shares.getInTx(s.tx, key.Bytes())
-	if err != nil {
-		return nil, err
-	}
-	s.read[key] = nil
-	if ok && (r.isComplete() || r.Stage == StageSynced) {
-		s.read[key] = &r
-	}
-	return s.read[key], nil
-}
-
-func (s *liveShares) locateContent(id content.ID) (l Holders, err error) {
-	cursor := s.contents
-	k, _ := cursor.Seek(id[:])
-	for shared := 0; shared < holdingSharesMax && bytes.HasPrefix(k, id[:]); {
-		share := k[:40]
-		key := Key(binary.BigEndian.Uint64(share[32:]))
-		r, err := s.get(key)
-		if err != nil {
-			return l, err
-		}
-		if r == nil || r.Stage != StageOwned { // each receiver can read only the record of its own offer
-			shared++
-		}
-		for n := 0; r != nil && n < holdersMax && bytes.HasPrefix(k, share); n++ {
-			if v := s.files.Get(k[32:]); v != nil {
-				f, err := decodeFileRecord(v)
-				if err != nil {
-					return l, err
-				}
-				l.Files = append(l.Files, File{FileRecord: f, Path: string(k[40:]), Share: key})
-				l.Shares = append(l.Shares, *r)
-			}
-			k, _ = cursor.Next()
-		}
-		if bytes.HasPrefix(k, share) { // skip its other files
-			k, _ = cursor.Seek(contentKey(id, key+1, ""))
-		}
-	}
-	return l, nil
 }

@@ -42,24 +42,7 @@ func (c *Catalog) iterateMatches(at []byte, backwards bool, matches func(Record)
 	}
 }
 
-// findSharesInIndex returns completely added (live) shares whose key in an index bucket begins with prefix, newest
-// first. The argument max limits their number.
-func (c *Catalog) findSharesInIndex(bucket, prefix []byte, max int) ([]Record, error) {
-	return queryInReadTx(c.db, func(tx *bbolt.Tx) (found []Record, _ error) {
-		for r, err := range iterateSharesInIndex(tx, bucket, prefix) {
-			if err != nil {
-				return nil, err
-			}
-			found = append(found, r)
-			if len(found) >= max {
-				break
-			}
-		}
-		return found, nil
-	})
-}
-
-// iterateSharesInIndex yields the shares that findSharesInIndex returns, in a transaction.
+// iterateSharesInIndex yields the completely added (live) shares whose key in an index bucket begins with prefix, newest first.
 func iterateSharesInIndex(tx *bbolt.Tx, bucket, prefix []byte) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		for key := range shareKeysNewestFirst(tx.Bucket(bucket), prefix) {
@@ -89,7 +72,7 @@ func (c *Catalog) HasDigestPrefix(prefix []byte, allow func(Record) bool) (bool,
 		for _, bucket := range [][]byte{bucketNames, bucketContents, bucketWords} {
 			cursor := tx.Bucket(bucket).Cursor()
 			k, _ := cursor.Seek(prefix)
-			for shared := 0; shared < holdingSharesMax && bytes.HasPrefix(k, prefix); {
+			for bytes.HasPrefix(k, prefix) {
 				share := Key(binary.BigEndian.Uint64(k[32:]))
 				r, ok, err := shares.getInTx(tx, share.Bytes())
 				if err != nil {
@@ -99,9 +82,6 @@ func (c *Catalog) HasDigestPrefix(prefix []byte, allow func(Record) bool) (bool,
 				if ok && r.isComplete() && hasSuchKey && allow(r) {
 					return true, nil
 				}
-				if r.Stage != StageOwned {
-					shared++
-				}
 				k, _ = cursor.Seek(append(bytes.Clone(k[:32]), (share + 1).Bytes()...))
 			}
 		}
@@ -109,13 +89,17 @@ func (c *Catalog) HasDigestPrefix(prefix []byte, allow func(Record) bool) (bool,
 	})
 }
 
-// LookupMax is the maximum number of shares that a lookup by name or ID returns.
-const LookupMax = 1000
-
-// ByName returns up to max shares whose name has this digest, newest first. It ignores shares that are still
-// being added or removed.
-func (c *Catalog) ByName(digest [32]byte, max int) ([]Record, error) {
-	return c.findSharesInIndex(bucketNames, digest[:], max)
+// ByName returns the shares whose name has this digest, newest first. It ignores shares that are still being added or removed.
+func (c *Catalog) ByName(digest [32]byte) ([]Record, error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (found []Record, _ error) {
+		for r, err := range iterateSharesInIndex(tx, bucketNames, digest[:]) {
+			if err != nil {
+				return nil, err
+			}
+			found = append(found, r)
+		}
+		return found, nil
+	})
 }
 
 // NewestOf returns the key of the newest share whose name has this digest, or 0 if there is none.
@@ -148,15 +132,15 @@ func (c *Catalog) ListRootIDs(prefix []byte, max int) ([]content.ID, error) {
 	})
 }
 
-// ByID returns up to max records with this content ID: the shares, then those of pins, then those of offers and links. The
+// ByID returns the records with this content ID: the shares, then those of pins, then those of offers and links. The
 // newest of each come first. For files in shared directories see Files.
-func (c *Catalog) ByID(id content.ID, max int) ([]Record, error) {
+func (c *Catalog) ByID(id content.ID) ([]Record, error) {
 	var live, ofPins, others []Record
 	err := c.db.View(func(tx *bbolt.Tx) error {
 		for key := range shareKeysNewestFirst(tx.Bucket(bucketIDs), id[:]) {
 			r, _, err := shares.getInTx(tx, key)
 			switch {
-			case err != nil || len(live) == max:
+			case err != nil:
 				return err
 			case !r.isComplete():
 			case r.Owner.IsZero():
@@ -169,8 +153,26 @@ func (c *Catalog) ByID(id content.ID, max int) ([]Record, error) {
 		}
 		return nil
 	})
-	all := slices.Concat(live, ofPins, others)
-	return all[:min(len(all), max)], err
+	return slices.Concat(live, ofPins, others), err
+}
+
+// FirstByID returns the first result of ByID, and reads no older shares.
+func (c *Catalog) FirstByID(id content.ID) (_ Record, ok bool, _ error) {
+	newest, err := queryInReadTx(c.db, func(tx *bbolt.Tx) (Record, error) {
+		for r, err := range iterateSharesInIndex(tx, bucketIDs, id[:]) {
+			return r, err
+		}
+		return Record{}, nil
+	})
+	if err != nil || newest.Key != 0 {
+		return newest, err == nil, err
+	}
+
+	owned, err := c.ByID(id)
+	if err != nil || len(owned) == 0 {
+		return Record{}, false, err
+	}
+	return owned[0], true, nil
 }
 
 // ByPath returns the share of the file or directory at path. It ignores shares that are still being added or
@@ -194,7 +196,7 @@ func (c *Catalog) SpellPath(path string) string {
 	if _, exact, err := c.RowAt(path); exact || err != nil {
 		return path
 	}
-	known, _ := c.ByName(name.Digest(), LookupMax) // after an error, the caller's next request to the catalog fails, too
+	known, _ := c.ByName(name.Digest()) // after an error, the caller's next request to the catalog fails, too
 	for _, r := range known {
 		if strings.EqualFold(r.Path, path) && isSameFile(r.Path, path) {
 			return r.Path
@@ -226,12 +228,8 @@ func (c *Catalog) Count() (int64, error) {
 // NameOf returns the name of the share with this content ID, or of a file with this ID in a shared directory.
 // It returns "" if there is none.
 func (c *Catalog) NameOf(id content.ID) (names.Name, error) {
-	records, err := c.ByID(id, 1)
-	if err != nil {
-		return "", err
-	}
-	if len(records) > 0 {
-		return records[0].Name, nil
+	if r, ok, err := c.FirstByID(id); ok || err != nil {
+		return r.Name, err
 	}
 	found, err := c.FilesOf([]content.ID{id})
 	if err != nil {

@@ -31,7 +31,7 @@ func useAll(c *Catalog, shares int) (found []string, err error) {
 				return found, errors.Join(err, fmt.Errorf("%s: no outboard", f.Path))
 			}
 		}
-		if list, err := c.ByID(r.ID, 1); err != nil || len(list) != 1 {
+		if list, err := c.ByID(r.ID); err != nil || len(list) != 1 {
 			return found, errors.Join(err, fmt.Errorf("%s: not found by its ID", r.Path))
 		}
 	}

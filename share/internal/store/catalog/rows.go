@@ -53,7 +53,7 @@ func (c *Catalog) NewestRows() iter.Seq2[Record, error] {
 func (c *Catalog) Lookup(w names.What) (found []Record, err error) {
 	switch {
 	case !w.ID.IsZero():
-		found, err = c.ByID(w.ID, LookupMax)
+		found, err = c.ByID(w.ID)
 	case w.Group == "":
 		found, err = c.findByTypedName(w)
 	}
@@ -61,7 +61,7 @@ func (c *Catalog) Lookup(w names.What) (found []Record, err error) {
 }
 
 func (c *Catalog) findByTypedName(w names.What) ([]Record, error) {
-	found, err := c.ByName(w.Name.Digest(), LookupMax)
+	found, err := c.ByName(w.Name.Digest())
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +83,7 @@ func (c *Catalog) ByShortID(prefix string) (found []Record, _ error) {
 		case !strings.HasPrefix(r.ID.Hex(), prefix):
 		case len(found) > 0 && found[0].ID != r.ID:
 			return nil, fmt.Errorf("%w: %s is the beginning of both %s and %s", names.ErrBadWhat, prefix, found[0].ID, r.ID)
-		case len(found) < LookupMax:
+		default:
 			found = append(found, r)
 		}
 	}

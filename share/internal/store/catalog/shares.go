@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -433,19 +432,17 @@ func loadPathRecords(tx *bbolt.Tx, path string) (PathRecords, error) {
 	return PathRecords{Share: r, File: file.FileRecord, Alone: alone}, err
 }
 
-const overlappingMax = 100
-
 // Overlapping returns the completely added shares that have files in common with s, but another path: shares
 // with the same content ID, directories that contain s, and shares inside s.
 func (c *Catalog) Overlapping(s report.Share) (found []Record, err error) {
 	if s.Kind == names.KindFile {
 		alone, err := queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) { return hasExactlyOneFile(tx, s.ID), nil })
-		if alone || err != nil {
-			return nil, err // only s has the file
+		if alone || s.Size == 0 || err != nil { // all empty files have the same ID
+			return nil, err
 		}
 		_, all, err := c.Files(s.ID) // also the shared directories that contain the file
 		for _, r := range all {
-			if isLive(r) && r.Path != s.Path && !slices.ContainsFunc(found, func(o Record) bool { return o.Key == r.Key }) {
+			if isLive(r) && r.Path != s.Path {
 				found = append(found, r)
 			}
 		}
@@ -464,7 +461,7 @@ func (c *Catalog) Overlapping(s report.Share) (found []Record, err error) {
 		}
 		inside := strings.TrimSuffix(s.Path, string(filepath.Separator)) + string(filepath.Separator)
 		cursor := paths.Cursor()
-		for p, k := cursor.Seek([]byte(inside)); bytes.HasPrefix(p, []byte(inside)) && len(found) < overlappingMax; p, k = cursor.Next() {
+		for p, k := cursor.Seek([]byte(inside)); bytes.HasPrefix(p, []byte(inside)); p, k = cursor.Next() {
 			if !has(mine.Key, string(p)) {
 				continue
 			}
