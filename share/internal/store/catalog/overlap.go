@@ -16,10 +16,7 @@ type Overlap struct {
 	TargetInside string // the target relative to the share's path
 }
 
-// aliasSearchMax is the number of shares whose paths SharesAround resolves. Each takes several system calls.
-const aliasSearchMax = 1000
-
-// SharesAround returns the shares and owned records at, above and below target. If target exists, that includes those of the user's first shares
+// SharesAround returns the shares and owned records at, above and below target. If target exists, that includes the user's shares
 // whose paths lead there through symbolic links. A share may be returned twice.
 func (c *Catalog) SharesAround(target string) (found []Overlap, err error) {
 	real := target
@@ -27,9 +24,9 @@ func (c *Catalog) SharesAround(target string) (found []Overlap, err error) {
 		real = filepath.Join(dir, filepath.Base(target))
 	}
 	add := func(r Record, sharePath, targetPath string) {
-		if relative, err := filepath.Rel(targetPath, sharePath); err == nil && filepath.IsLocal(relative) {
+		if relative, ok := relativeInside(targetPath, sharePath); ok {
 			found = append(found, Overlap{Record: r, InsideTarget: relative})
-		} else if relative, err := filepath.Rel(sharePath, targetPath); err == nil && filepath.IsLocal(relative) {
+		} else if relative, ok := relativeInside(sharePath, targetPath); ok {
 			found = append(found, Overlap{Record: r, TargetInside: relative})
 		}
 	}
@@ -45,20 +42,37 @@ func (c *Catalog) SharesAround(target string) (found []Overlap, err error) {
 	if disk.IsGone(target) {
 		return found, nil
 	}
-	searched := 0
-	for r, err := range c.iterateMatches(nil, false, Record.isComplete) {
-		if err != nil || searched == aliasSearchMax {
-			return found, err
-		}
-		searched++
-		if !r.Own {
+
+	linked, err := c.listLinkedShares()
+	if err != nil {
+		return nil, err
+	}
+	for key, resolved := range linked {
+		if !isAround(resolved, real) {
 			continue
 		}
-		if resolved, err := filepath.EvalSymlinks(r.Path); err == nil && resolved != r.Path {
+		r, ok, err := c.Share(key)
+		if err != nil {
+			return nil, err
+		}
+		if ok && r.Own {
 			add(r, resolved, real)
 		}
 	}
 	return found, nil
+}
+
+// isAround reports whether one of two clean paths is the other, or lies inside it.
+func isAround(a, b string) bool {
+	_, isInside := relativeInside(a, b)
+	_, isAbove := relativeInside(b, a)
+	return isInside || isAbove
+}
+
+// relativeInside returns path relative to dir, if it is dir or lies below it.
+func relativeInside(dir, path string) (relative string, isInside bool) {
+	relative, err := filepath.Rel(dir, path)
+	return relative, err == nil && filepath.IsLocal(relative)
 }
 
 func (c *Catalog) findByPathsAround(target string) ([]Record, error) {
