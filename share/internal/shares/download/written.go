@@ -8,7 +8,6 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/store/access"
-	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -35,16 +34,13 @@ func (d *Download) JoinsOtherFiles(dir string) bool {
 func (d *Download) SpareOtherFiles() { d.sparesOtherFiles = true }
 
 // RememberScopeInside is RememberScope for a directory with other files. written has the paths that the download writes,
-// relative to dir. If these are too many, the whole directory is restricted.
+// relative to dir.
 func (d *Download) RememberScopeInside(dir string, written []string, id content.ID, listFiles func() ([]content.ID, error)) error {
-	paths := listEntriesToRestrict(dir, written)
-	if len(paths) > catalog.RestrictedFiles {
-		return d.RememberScope(dir, id, listFiles)
-	}
 	if err := d.rememberNetwork(id, listFiles); err != nil {
 		return err
 	}
 
+	paths := listEntriesToRestrict(dir, written)
 	if len(paths) == 0 {
 		return nil
 	}
@@ -53,23 +49,9 @@ func (d *Download) RememberScopeInside(dir string, written []string, id content.
 		return err
 	}
 
-	var unrestricted []string
-	for _, path := range paths {
-		known, err := d.Catalog.RestrictedAt(path)
-		switch {
-		case err != nil:
-		case known == nil:
-			unrestricted = append(unrestricted, path)
-		case !d.isRestrictedAlike(path):
-			err = d.Access.RestrictPath(path, d.restriction(), nil) // it keeps what the user has stated
-		}
-		if err != nil {
-			return d.excuseFullDisk(err)
-		}
-	}
-
 	d.restrictedInside = paths
-	return d.excuseFullDisk(d.Catalog.RestrictPaths(d.restriction(), unrestricted, ids))
+	unrestricted := slices.DeleteFunc(slices.Clone(paths), d.isRestrictedAlike)
+	return d.excuseFullDisk(d.Access.RestrictPaths(unrestricted, d.restriction(), ids))
 }
 
 // listEntriesToRestrict returns the absolute paths of the written files. A directory that does not exist yet stands for its

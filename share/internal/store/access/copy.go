@@ -178,7 +178,7 @@ func (ru *Rules) KeepRestriction(r catalog.Record) error {
 	}
 	ids := []content.ID{r.ID}
 	err := ru.Catalog.ContentsOfShare(r.Key, func(id content.ID, _ int64) {
-		if id != r.ID && len(ids) < catalog.RestrictedFiles {
+		if id != r.ID {
 			ids = append(ids, id)
 		}
 	})
@@ -201,12 +201,33 @@ func (ru *Rules) mayBeReplica(id content.ID) bool {
 
 // RestrictPath records a restriction for a path and its contents. A download never loosens what the user has restricted.
 func (ru *Rules) RestrictPath(path string, r catalog.Restriction, ids []content.ID) error {
-	earlier, err := ru.RecordedRestriction(path)
-	if err != nil {
-		return err
+	return ru.RestrictPaths([]string{path}, r, ids)
+}
+
+// RestrictPaths is RestrictPath for any number of paths.
+func (ru *Rules) RestrictPaths(paths []string, r catalog.Restriction, ids []content.ID) error {
+	byResult := map[catalog.Restriction][]string{}
+	for _, path := range paths {
+		earlier, err := ru.RecordedRestriction(path)
+		if err != nil {
+			return err
+		}
+		result := r
+		if earlier != nil && earlier.Cause == catalog.CauseUser && r.Cause != catalog.CauseUser {
+			result = catalog.Restriction{Scope: *report.Both(&earlier.Scope, &r.Scope), Cause: catalog.CauseUser}
+		}
+		byResult[result] = append(byResult[result], path)
 	}
-	if earlier != nil && earlier.Cause == catalog.CauseUser && r.Cause != catalog.CauseUser {
-		r = catalog.Restriction{Scope: *report.Both(&earlier.Scope, &r.Scope), Cause: catalog.CauseUser}
+
+	if len(byResult) == 1 { // usually, and then one transaction is enough
+		for result := range byResult {
+			return ru.Catalog.RestrictPaths(result, paths, ids)
+		}
 	}
-	return ru.Catalog.RestrictPaths(r, []string{path}, ids)
+	for result, paths := range byResult {
+		if err := ru.Catalog.RestrictPaths(result, paths, nil); err != nil {
+			return err
+		}
+	}
+	return ru.Catalog.RestrictPaths(r, nil, ids)
 }

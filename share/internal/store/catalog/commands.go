@@ -6,9 +6,6 @@ import "go.etcd.io/bbolt"
 // is created when it is first written.
 var bucketFarCommands = []byte("far_commands")
 
-// farCommandsMax limits the bucket. The shares of a forgotten command stay on the local network.
-const farCommandsMax = 10_000
-
 // PutFarCommand records that the shares of a command have left the local network.
 func (c *Catalog) PutFarCommand(id string) error {
 	return c.db.Update(func(tx *bbolt.Tx) error {
@@ -16,7 +13,7 @@ func (c *Catalog) PutFarCommand(id string) error {
 		if err != nil {
 			return err
 		}
-		return putEvictingRandom(b, []byte(id), []byte{1}, farCommandsMax)
+		return putCounted(b, []byte(id), []byte{1})
 	})
 }
 

@@ -17,13 +17,8 @@ func clearDamage(tx *bbolt.Tx, id content.ID) error {
 	return deletePrefix(tx.Bucket(bucketDamaged), id[:])
 }
 
-// damageMax limits the number of damaged chunk groups that are recorded for one file, and damagedMax the
-// number of damaged files that Damaged returns. Further damage is found by the regular verification of
-// replicas.
-const (
-	damageMax  = 256
-	damagedMax = 10_000
-)
+// damageMax limits the number of damaged chunk groups that are recorded for one file. A repair reads the whole file.
+const damageMax = 256
 
 // AddDamage records that a chunk group (256 KiB) of a file in the replica store is damaged.
 func (rs Replicas) AddDamage(id content.ID, group int64) error {
@@ -85,7 +80,7 @@ func (rs Replicas) DamageOf(id content.ID) ([]int64, error) {
 func (rs Replicas) Damaged() ([]content.ID, error) {
 	return queryInReadTx(rs.db, func(tx *bbolt.Tx) (ids []content.ID, _ error) {
 		cursor := tx.Bucket(bucketDamaged).Cursor()
-		for k, _ := cursor.First(); len(k) == 40 && len(ids) < damagedMax; {
+		for k, _ := cursor.First(); len(k) == 40; {
 			id := content.ID(k[:32])
 			ids = append(ids, id)
 			last := binary.BigEndian.AppendUint64(bytes.Clone(id[:]), 1<<64-1)
@@ -105,18 +100,36 @@ func (rs Replicas) IsDamaged(replica content.ID, kind names.Kind, damaged []cont
 		return false, nil
 	}
 	if kind != names.KindDir {
-		_, yes := slices.BinarySearchFunc(damaged, replica, func(a, b content.ID) int { return bytes.Compare(a[:], b[:]) })
+		_, yes := slices.BinarySearchFunc(damaged, replica, compareIDs)
 		return yes, nil
 	}
 	return queryInReadTx(rs.db, func(tx *bbolt.Tx) (bool, error) {
-		for _, id := range damaged {
-			if p, _, err := parts.getInTx(tx, partKey(replica, id)); p.There || err != nil {
-				return p.There, err
+		// Both lists are sorted, so the shorter one decides the number of steps.
+		cursor := tx.Bucket(bucketParts).Cursor()
+		for rest := damaged; len(rest) > 0; {
+			k, v := cursor.Seek(partKey(replica, rest[0]))
+			if !bytes.HasPrefix(k, replica[:]) {
+				break
 			}
+			p, err := decodePart(k, v)
+			if err != nil {
+				return false, asBadRecord(err)
+			}
+
+			next, isDamaged := slices.BinarySearchFunc(rest, p.ID, compareIDs)
+			if isDamaged && p.There {
+				return true, nil
+			}
+			if isDamaged {
+				next++
+			}
+			rest = rest[next:]
 		}
 		return false, nil
 	})
 }
+
+func compareIDs(a, b content.ID) int { return bytes.Compare(a[:], b[:]) }
 
 // bucketUnsynced contains the keys of shares whose files may not be completely on the disk. Only earlier
 // versions wrote it.

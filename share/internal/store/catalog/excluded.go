@@ -17,8 +17,6 @@ import (
 //	          "mark" SHA-256 of a FileMark   → path
 var bucketExcluded = []byte("excluded")
 
-const excludedKeysMax = 20_000
-
 func exclusionKeyOfPath(dir string) []byte { return []byte("path" + dir) }
 
 func exclusionKeyOfMark(m FileMark) []byte { return append([]byte("mark"), m.key()...) }
@@ -69,7 +67,7 @@ func (c *Catalog) RememberExclusion(e Exclusion) error {
 		b, err := tx.CreateBucketIfNotExists(bucketExcluded)
 		for key, value := range entries {
 			if err == nil {
-				err = putEvictingRandom(b, []byte(key), value, excludedKeysMax)
+				err = putCounted(b, []byte(key), value)
 			}
 		}
 		return err
@@ -109,7 +107,7 @@ func (c *Catalog) ForgetExclusion(dir string) error {
 		return err
 	}
 	return c.db.Update(func(tx *bbolt.Tx) error {
-		return deleteFromBoundedBucket(tx.Bucket(bucketExcluded), exclusionKeyOfPath(dir))
+		return deleteCounted(tx.Bucket(bucketExcluded), exclusionKeyOfPath(dir))
 	})
 }
 

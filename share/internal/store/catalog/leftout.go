@@ -17,8 +17,6 @@ import (
 //	left_out  SHA-256 of a FileMark(32) → path
 var bucketLeftOut = []byte("left_out")
 
-const leftOutMax = restrictedMax
-
 // FileMark identifies a file or directory under any name. The time tells it from a later one with the same number.
 type FileMark struct {
 	Number uint64 // of its inode
@@ -55,7 +53,8 @@ func (m FileMark) key() []byte {
 
 // PutLeftOut records which entries are at restricted paths now, both alone and with their directories.
 func (c *Catalog) PutLeftOut(paths ...string) error {
-	changed := map[FileMark]string{}
+	changed := map[string]string{} // paths by their keys
+	var keys [][]byte
 	for _, path := range paths {
 		m, ok := MarkFile(path)
 		if !ok {
@@ -66,27 +65,16 @@ func (c *Catalog) PutLeftOut(paths ...string) error {
 		if err != nil {
 			return err
 		}
-		if known != path {
-			changed[m] = path
-			changed[inDir] = path
+		if known == path {
+			continue
 		}
-	}
-	if len(changed) == 0 {
-		return nil
-	}
 
-	return c.updateBatched(func(tx *bbolt.Tx) error {
-		b, err := tx.CreateBucketIfNotExists(bucketLeftOut)
-		if err != nil {
-			return err
+		for _, key := range [][]byte{m.key(), inDir.key()} {
+			keys = append(keys, key)
+			changed[string(key)] = path
 		}
-		for m, path := range changed {
-			if err := putEvictingRandom(b, m.key(), []byte(path), leftOutMax); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	}
+	return c.putMany(bucketLeftOut, keys, func(key, _ []byte) ([]byte, error) { return []byte(changed[string(key)]), nil })
 }
 
 // LeftOutAt returns the last path that PutLeftOut has recorded for an entry, or "".

@@ -12,9 +12,6 @@ import (
 // the share's path, and the value is that path. The bucket is created when it is first written.
 var bucketLinked = []byte("linked")
 
-// linkedMax limits the bucket. A forgotten link means only its own version.
-const linkedMax = 100_000
-
 // PutLinked records that a link was made for a version of the share at a path.
 func (c *Catalog) PutLinked(id content.ID, path string) error {
 	if known, err := c.listLinkedPaths(id); err != nil || slices.Contains(known, path) {
@@ -26,7 +23,7 @@ func (c *Catalog) PutLinked(id content.ID, path string) error {
 			return err
 		}
 		digest := sha256.Sum256([]byte(path))
-		return putEvictingRandom(b, slices.Concat(id[:], digest[:]), []byte(path), linkedMax)
+		return putCounted(b, slices.Concat(id[:], digest[:]), []byte(path))
 	})
 }
 

@@ -61,15 +61,11 @@ var (
 
 // KeepInNetwork records that contents belong to the present closed network, although no share has them.
 func (c *Catalog) KeepInNetwork(ids []content.ID) error {
-	return c.db.Update(func(tx *bbolt.Tx) error {
-		b, err := tx.CreateBucketIfNotExists(bucketClosedContents)
-		for _, id := range ids[:min(len(ids), RestrictedFiles)] {
-			if err == nil {
-				err = putEvictingRandom(b, id[:], []byte{1}, restrictedMax)
-			}
-		}
-		return err
-	})
+	keys := make([][]byte, len(ids))
+	for i := range ids {
+		keys[i] = ids[i][:]
+	}
+	return c.putMany(bucketClosedContents, keys, func(_, _ []byte) ([]byte, error) { return []byte{1}, nil })
 }
 
 func judgeContents(tx *bbolt.Tx, decide func(Record) Record) error {

@@ -187,11 +187,7 @@ type HashedFile struct {
 }
 
 // A withdrawal is a signed document in the DHT which states that this peer no longer shares a name.
-// withdrawalsMax limits the number of recorded withdrawals. If there are more, some of the earlier DHT
-// records are not replaced by a withdrawal, but remain until they expire.
-const withdrawalsMax = 10_000
-
-// bucketWithdrawals has the withdrawals of names that are not shared any more, by the digest of the name.
+// bucketWithdrawals has the withdrawals by the digest of the name, until they expire.
 // Package publish defines their format.
 var bucketWithdrawals = []byte("withdrawals")
 
@@ -217,14 +213,14 @@ func (c *Catalog) updateWithdrawal(tx *bbolt.Tx, changed Record) error {
 	case err != nil || bytes.Equal(data, recorded):
 		return err
 	case data == nil:
-		return deleteFromBoundedBucket(b, name[:])
+		return deleteCounted(b, name[:])
 	case b == nil:
 		b, err = tx.CreateBucket(bucketWithdrawals)
 		if err != nil {
 			return err
 		}
 	}
-	return putEvictingRandom(b, name[:], data, withdrawalsMax)
+	return putCounted(b, name[:], data)
 }
 
 // PruneWithdrawals deletes the withdrawals for which the given function returns false.
@@ -243,7 +239,7 @@ func (c *Catalog) PruneWithdrawals(stands func(data []byte) bool) error {
 		})
 		for _, name := range over {
 			if err == nil {
-				err = deleteFromBoundedBucket(b, name)
+				err = deleteCounted(b, name)
 			}
 		}
 		return err

@@ -1,8 +1,10 @@
 package catalog
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/json"
+	"slices"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -18,13 +20,6 @@ import (
 //
 // Release 0.3.0 also wrote keys that begin with "file" and "copy". They are ignored.
 var bucketRestricted = []byte("restricted")
-
-const (
-	// restrictedMax is the maximum number of records. If there are more, a new record replaces a random one.
-	restrictedMax = 200_000
-	// RestrictedFiles is the maximum number of files of one directory that are recorded by their content IDs.
-	RestrictedFiles = 10_000
-)
 
 // storedScope is a scope with its bounds, which its own JSON lacks.
 type storedScope struct {
@@ -49,9 +44,11 @@ type Restriction struct {
 	Cause Cause
 }
 
+var prefixOfPaths = []byte("path")
+
 func restrictionKeyOfPath(path string) []byte {
 	digest := sha256.Sum256([]byte(path))
-	return append([]byte("path"), digest[:]...)
+	return slices.Concat(prefixOfPaths, digest[:])
 }
 
 func restrictionKeyOfID(id content.ID) []byte { return append([]byte("id"), id[:]...) }
@@ -69,41 +66,47 @@ func (c *Catalog) Restrict(path string, scope report.Scope, ids ...content.ID) e
 
 // RestrictPaths is like Restrict, for any cause and several paths.
 func (c *Catalog) RestrictPaths(r Restriction, paths []string, ids []content.ID) error {
-	scope := r.Scope
-	return c.db.Update(func(tx *bbolt.Tx) error {
-		b, err := tx.CreateBucketIfNotExists(bucketRestricted)
-		if err != nil {
+	if len(paths) > 0 && len(ids) > BatchMax { // the paths matter most, and the disk may have no room for all IDs
+		if err := c.RestrictPaths(r, paths, nil); err != nil {
 			return err
 		}
-		put := func(key []byte, scope *report.Scope) error {
-			data, err := json.Marshal(storedScope{Scope: *scope, Bounds: scope.Bounds, Cause: r.Cause})
-			if err != nil {
-				return err
-			}
-			return putEvictingRandom(b, key, data, restrictedMax)
+	}
+
+	var keys [][]byte
+	for _, path := range paths {
+		if path != "" {
+			keys = append(keys, restrictionKeyOfPath(path))
 		}
-		for _, path := range paths {
-			if path == "" {
-				continue
-			}
-			if err := put(restrictionKeyOfPath(path), &scope); err != nil {
-				return err
-			}
+	}
+	empty := content.Root(nil)
+	for _, id := range ids {
+		if id != empty { // all empty files have the same ID, so the scope would apply to each of them
+			keys = append(keys, restrictionKeyOfID(id))
 		}
-		for _, id := range ids[:min(len(ids), RestrictedFiles)] {
-			if id == content.Root(nil) {
-				continue // all empty files have the same ID, so the scope would apply to each of them
-			}
-			old, err := decodeScope(b.Get(restrictionKeyOfID(id)))
-			if err != nil {
-				return err
-			}
-			if err := put(restrictionKeyOfID(id), report.Both(&scope, old)); err != nil {
-				return err
-			}
+	}
+
+	encoded := map[string][]byte{} // by the present value; the files of a directory have few different ones
+	return c.putMany(bucketRestricted, keys, func(key, old []byte) (value []byte, err error) {
+		if bytes.HasPrefix(key, prefixOfPaths) {
+			old = nil // the restriction of a path is replaced, and that of a content is narrowed
 		}
-		return nil
+		value, isEncoded := encoded[string(old)]
+		if !isEncoded {
+			value, err = encodeNarrowed(r, old)
+			encoded[string(old)] = value
+		}
+		return value, err
 	})
+}
+
+// encodeNarrowed returns the stored form of a restriction that satisfies both r and the stored one, which may be nil.
+func encodeNarrowed(r Restriction, stored []byte) ([]byte, error) {
+	old, err := decodeScope(stored)
+	if err != nil {
+		return nil, err
+	}
+	scope := report.Both(&r.Scope, old)
+	return json.Marshal(storedScope{Scope: *scope, Bounds: scope.Bounds, Cause: r.Cause})
 }
 
 // RestrictionAt returns the recorded restriction of path, or nil if there is none.
@@ -184,7 +187,7 @@ func (c *Catalog) Unrestrict(path string, ids ...content.ID) error {
 	}
 	return c.db.Update(func(tx *bbolt.Tx) error {
 		for _, key := range keys {
-			if err := deleteFromBoundedBucket(tx.Bucket(bucketRestricted), key); err != nil {
+			if err := deleteCounted(tx.Bucket(bucketRestricted), key); err != nil {
 				return err
 			}
 		}

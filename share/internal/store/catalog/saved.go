@@ -26,11 +26,8 @@ var (
 	bucketTargets = []byte("targets")
 )
 
-const (
-	savedMax = 10_000
-	// savedChecks is how many other records PutSaved examines, to delete those whose directory was deleted.
-	savedChecks = 2
-)
+// savedChecks is how many other records PutSaved examines, to delete those whose directory was deleted.
+const savedChecks = 2
 
 // CopyOf is the origin of a saved directory.
 type CopyOf struct {
@@ -148,11 +145,11 @@ func (c *Catalog) PutSaved(dir SavedDir) error {
 		}
 		for _, path := range deleted {
 			other := sha256.Sum256([]byte(path))
-			if err := deleteFromBoundedBucket(b, other[:]); err != nil {
+			if err := deleteCounted(b, other[:]); err != nil {
 				return err
 			}
 		}
-		return putEvictingRandom(b, key[:], value, savedMax)
+		return putCounted(b, key[:], value)
 	})
 }
 
@@ -212,7 +209,7 @@ func (c *Catalog) PutSavedFile(path string, id content.ID) error {
 		if err != nil {
 			return err
 		}
-		return putEvictingRandom(b, key[:], id[:], versionsMax)
+		return putCounted(b, key[:], id[:])
 	})
 }
 

@@ -25,12 +25,8 @@ var (
 	bucketSightings = []byte("sightings")
 )
 
-// Maximum number of stored versions, and of sightings (contents that were seen under a name). The limit for
-// versions is higher, because only the user's own downloads create them, while any peer can cause sightings.
-const (
-	versionsMax  = 100_000
-	sightingsMax = 10_000
-)
+// sightingsMax limits the sightings, because any peer can cause them. Only the user's own downloads create versions.
+const sightingsMax = 10_000
 
 // Version is a downloaded version of a name.
 type Version struct {
@@ -75,7 +71,7 @@ func (c *Catalog) PutVersion(publisher peer.ID, name names.Name, v Version) erro
 		if err != nil {
 			return err
 		}
-		return putEvictingRandom(b, key, data, versionsMax)
+		return putCounted(b, key, data)
 	})
 }
 

@@ -140,11 +140,11 @@ func countNewEntries(last, path names.Path) int {
 	return strings.Count(string(path[shared:]), "/") + 1
 }
 
-// Contents returns the IDs of the wanted files, at most catalog.RestrictedFiles.
+// Contents returns the IDs of the wanted files.
 func (t *Tree) Contents() (ids []content.ID, err error) {
 	for e, err := range t.listing.Entries() {
-		if err != nil || len(ids) == catalog.RestrictedFiles {
-			return ids, err
+		if err != nil {
+			return nil, err
 		}
 		if _, ok := t.wantedPath(e); ok && e.Kind == names.KindFile {
 			ids = append(ids, e.ID)
