@@ -33,13 +33,14 @@ func (fo *Follower) Begin(ctx context.Context, w names.What, dir string, o Optio
 	if err := fo.forgetOldPath(&f); err != nil {
 		return report.Followed{}, err
 	}
-	if err := fo.Add(f); err != nil {
+	j, err := fo.addJob(f)
+	if err != nil {
 		return report.Followed{}, err
 	}
 
-	fo.setProgress(f.Dir, o.Progress)
-	defer fo.setProgress(f.Dir, nil)
-	return fo.awaitFirstUpdate(ctx, f.Dir, o.Detached)
+	stopReports := j.watchers.add(o.Progress)
+	defer stopReports()
+	return fo.awaitFirstUpdate(ctx, j, o.Detached)
 }
 
 // newRecord returns the record with which dir would follow w, or ErrRefused if w can't be followed.
@@ -90,19 +91,21 @@ func (fo *Follower) forgetOldPath(f *catalog.Followed) error {
 	return err
 }
 
-// awaitFirstUpdate waits until dir is no longer in the state FollowUpdating. If isDetached is true, it returns at once.
-func (fo *Follower) awaitFirstUpdate(ctx context.Context, dir string, isDetached bool) (report.Followed, error) {
+// awaitFirstUpdate waits until j is no longer in the state FollowUpdating. If isDetached is true, it returns at once.
+func (fo *Follower) awaitFirstUpdate(ctx context.Context, j *job, isDetached bool) (report.Followed, error) {
 	for {
-		changed := fo.Changed()
-		list := fo.ListWithPetnames()
-		i := slices.IndexFunc(list, func(f report.Followed) bool { return f.Dir == dir })
-		if i < 0 {
-			return report.Followed{}, fmt.Errorf("%s %w any more", names.Escape(dir), report.ErrNotFollowed)
+		fo.mu.Lock()
+		changed := fo.changed.Next()
+		isFollowed := slices.Contains(fo.jobs, j)
+		f := j.describe()
+		fo.mu.Unlock()
+		if !isFollowed {
+			return report.Followed{}, fmt.Errorf("%s %w any more", names.Escape(f.Dir), report.ErrNotFollowed)
 		}
 
-		f := list[i]
+		f.Petname = fo.Book.Petname(f.Publisher)
 		if nested, isNested := errors.AsType[*NestedError](f.Err); isNested && f.Changed.IsZero() {
-			_, err := fo.Remove(dir) // nothing was saved yet
+			_, err := fo.Remove(f.Dir) // nothing was saved yet
 			return report.Followed{}, errors.Join(nested, err)
 		}
 		if f.State != report.FollowUpdating || isDetached {

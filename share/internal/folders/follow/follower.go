@@ -103,9 +103,7 @@ type job struct {
 	surveys   surveys
 	slow      slowDownloads
 	kept      keptCount
-
-	reporting sync.Mutex            // held during a call of progress
-	progress  func(report.Progress) // guarded by reporting: called during updates; may be nil
+	watchers  progressWatchers
 }
 
 // requests is what the user has asked of the next update.
@@ -147,6 +145,15 @@ func (j *job) setStatus(s report.FollowState, problem error) {
 		LinkCopies: f.LinkCopies, Changed: f.Changed, Checked: j.status.Checked, State: s, Problem: text, Err: problem}
 }
 
+// The caller holds Follower.mu.
+func (j *job) describe() report.Followed {
+	status := j.status
+	status.FollowedHere = j.surveys.result
+	status.Kept = j.kept.count
+	status.KeptPaths = j.kept.first
+	return status
+}
+
 func (j *job) wakeUp() { chans.TrySend(j.wake, struct{}{}) }
 
 // List returns the followed directories in the order in which they were added.
@@ -155,11 +162,7 @@ func (fo *Follower) List() []report.Followed {
 	defer fo.mu.Unlock()
 	list := make([]report.Followed, 0, len(fo.jobs))
 	for _, j := range fo.jobs {
-		status := j.status
-		status.FollowedHere = j.surveys.result
-		status.Kept = j.kept.count
-		status.KeptPaths = j.kept.first
-		list = append(list, status)
+		list = append(list, j.describe())
 	}
 	return list
 }
@@ -206,9 +209,9 @@ func hasSameSource(a, b catalog.Followed) bool {
 	return a.Name.Lookup() == b.Name.Lookup() && a.Publisher == b.Publisher && a.Group == b.Group
 }
 
-// Add begins to follow a directory. If it is followed already with the same name, Add checks it again, with the new
+// addJob begins to follow a directory. If it is followed already with the same name, its job checks it again, with the new
 // addresses of the publisher, and gets the files that are missing here.
-func (fo *Follower) Add(f catalog.Followed) error {
+func (fo *Follower) addJob(f catalog.Followed) (*job, error) {
 	fo.mu.Lock()
 	defer fo.mu.Unlock()
 	for _, j := range fo.jobs {
@@ -221,15 +224,15 @@ func (fo *Follower) Add(f catalog.Followed) error {
 				j.peers = f.Peers
 			}
 			j.wakeUp()
-			return nil
+			return j, nil
 		case r.Dir == f.Dir:
-			return fmt.Errorf("%s already follows %s, stop that first: %w", names.Escape(f.Dir), names.Escape(string(r.Name)), report.ErrRefused)
+			return nil, fmt.Errorf("%s already follows %s, stop that first: %w", names.Escape(f.Dir), names.Escape(string(r.Name)), report.ErrRefused)
 		case disk.IsWithin(r.Dir, f.Dir) || disk.IsWithin(f.Dir, r.Dir):
-			return fmt.Errorf("%s and %s, which is followed already, can't contain each other: %w", names.Escape(f.Dir), names.Escape(r.Dir), report.ErrRefused)
+			return nil, fmt.Errorf("%s and %s, which is followed already, can't contain each other: %w", names.Escape(f.Dir), names.Escape(r.Dir), report.ErrRefused)
 		}
 	}
 	if err := fo.Catalog.PutFollowed(&f); err != nil {
-		return err
+		return nil, err
 	}
 	j := newJob(f)
 	j.requested.refetch = true
@@ -238,7 +241,7 @@ func (fo *Follower) Add(f catalog.Followed) error {
 	if fo.run != nil {
 		fo.run(j)
 	}
-	return nil
+	return j, nil
 }
 
 // Remove stops following a directory. Its files stay. It returns ErrNotFound if the directory is not
@@ -263,19 +266,6 @@ func (fo *Follower) Remove(dir string) (report.Followed, error) {
 
 func notFollowedError(dir string) error {
 	return fmt.Errorf("%s: %w", names.Escape(dir), report.ErrNotFollowed)
-}
-
-// setProgress sets the function that is called while a directory is updated; nil: none. The previous function is
-// not called after setProgress has returned.
-func (fo *Follower) setProgress(dir string, fn func(report.Progress)) {
-	fo.mu.Lock()
-	j := fo.findJob(dir)
-	fo.mu.Unlock()
-	if j != nil {
-		j.reporting.Lock()
-		defer j.reporting.Unlock()
-		j.progress = fn
-	}
 }
 
 // Accept confirms the update that waits for the user's decision; see Question.
@@ -468,11 +458,7 @@ func (fo *Follower) reportProgress(j *job, p report.Progress) {
 		j.status.Total = p.Total
 	}
 	fo.mu.Unlock()
-	j.reporting.Lock()
-	defer j.reporting.Unlock()
-	if j.progress != nil {
-		j.progress(p)
-	}
+	j.watchers.report(p)
 }
 
 // hasRequest reports whether the user has asked for something that the next update does.
