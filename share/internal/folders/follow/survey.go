@@ -26,8 +26,6 @@ const (
 	// The result of a survey is reused for reusePerStep for each filesPerStep files. So that of a small directory never is.
 	filesPerStep = 10_000
 	reusePerStep = 3 * time.Second
-	// surveyReadMax is how many bytes one survey reads. Further files whose time has changed count as edited.
-	surveyReadMax = 64 << 20
 	// pathsShown is the length of the lists of paths in report.Followed.
 	pathsShown = 20
 )
@@ -88,7 +86,7 @@ func (fo *Follower) startSurvey(ctx context.Context, j *job) {
 func (fo *Follower) surveyDir(ctx context.Context, j *job) report.FollowedHere {
 	began := time.Now()
 	f := fo.readRecord(j)
-	s := &survey{catalog: fo.Catalog, key: f.Key, readings: &j.surveys.readings, mayRead: surveyReadMax}
+	s := &survey{catalog: fo.Catalog, key: f.Key, readings: &j.surveys.readings}
 	err := s.run(ctx, f.Dir, func() bool { return fo.hasUnfinishedUpdate(j) })
 	if err != nil {
 		fo.Log.Debug("looking at a followed directory failed", "dir", f.Dir, "err", err)
@@ -138,7 +136,6 @@ type survey struct {
 	catalog  *catalog.Catalog
 	key      catalog.Key
 	readings *sync.Map // see surveys.readings
-	mayRead  int64     // bytes
 
 	root   *os.Root // nil: the directory is gone
 	parent disk.OpenDir
@@ -265,10 +262,9 @@ func (s *survey) recallContent(local string, info fs.FileInfo) (id content.ID, o
 }
 
 func (s *survey) readContent(ctx context.Context, local string, info fs.FileInfo) (id content.ID, ok bool) {
-	if !info.Mode().IsRegular() || info.Size() > s.mayRead {
+	if !info.Mode().IsRegular() {
 		return id, false
 	}
-	s.mayRead -= info.Size()
 	found, err := readFile(ctx, s.root, local, func(*os.File) {}, func(int) {})
 	if err == nil {
 		s.readings.Store(local, found)
