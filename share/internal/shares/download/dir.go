@@ -162,12 +162,28 @@ func (d *Download) fetchAttrsByID(ctx context.Context, id content.ID, checked *l
 	return nil, ctx.Err()
 }
 
-func (d *Download) downloadAttrs(ctx context.Context, id content.ID, f *listing.File) error {
+// downloadAttrs writes the attributes to f. If only those of one file are needed, it downloads little more than these.
+func (d *Download) downloadAttrs(ctx context.Context, id content.ID, f *listing.File) (err error) {
+	arriving := f
+	if d.onlyAttrsOf != "" {
+		arriving, err = d.Listings.Create()
+		if err != nil {
+			return err
+		}
+		defer arriving.Discard()
+	}
+
 	waiting, cancel := context.WithCancel(ctx)
 	defer cancel()
-	sink := attrsSink{listing.Sink{File: f}, time.AfterFunc(attrsWait, cancel), cmp.Or(d.attrsMax, listing.SizeMax)}
+	sink := attrsSink{listing.Sink{File: arriving}, time.AfterFunc(attrsWait, cancel)}
 	defer sink.wait.Stop()
-	_, err := (&fetch.Fetch{Sources: d.sources, Meter: d.Meter, ID: id, Size: -1, Sink: sink, Dials: ctx}).Run(waiting)
+
+	whole := &fetch.Fetch{Sources: d.sources, Meter: d.Meter, ID: id, Size: -1, Sink: sink, Dials: ctx}
+	if d.onlyAttrsOf != "" {
+		err = (&listing.Download{Fetch: whole, File: arriving}).CopyAttrsOf(waiting, d.onlyAttrsOf, f)
+	} else {
+		_, err = whole.Run(waiting)
+	}
 	if err != nil && waiting.Err() != nil {
 		return fmt.Errorf("no data received for %s: %w", attrsWait, report.ErrUnreachable)
 	}
@@ -191,13 +207,12 @@ func checkAttrs(f, checked *listing.File) error {
 // attrsSink writes attributes to their file, and restarts the timer whenever data arrives.
 type attrsSink struct {
 	listing.Sink
-	wait    *time.Timer
-	sizeMax int64
+	wait *time.Timer
 }
 
 func (s attrsSink) Admit(size int64) error {
-	if size > s.sizeMax {
-		return fmt.Errorf("%w: they are larger than %d bytes", disk.ErrBadAttrs, s.sizeMax)
+	if size > listing.SizeMax {
+		return fmt.Errorf("%w: they are larger than %d bytes", disk.ErrBadAttrs, listing.SizeMax)
 	}
 	return nil
 }

@@ -129,17 +129,17 @@ type Download struct {
 	isTargetCopy  bool   // options.Target is an earlier copy, although the catalog has no record of it
 
 	// Settings that a Kind may change.
-	private    bool                                // the file is private, or may be
-	executable bool                                // the file is a program
-	selected   disk.Attrs                          // of the file that options.Path selects
-	attrsMax   int64                               // size of the largest attributes to download; 0: listing.SizeMax
-	sizeExact  bool                                // the content must have the size of its Candidate
-	copyNumber int                                 // number in the file name, as in "talk (2).mp4"; 0 or 1: none
-	isDirect   bool                                // the content is an Item
-	sender     peer.ID                             // see Item.From
-	inHome     bool                                // the target may be in the data directory
-	sealedFile *saving.SealedSource                // see saving.File.Sealed
-	openPlain  func(content.ID, int64) io.ReaderAt // see saving.Job.Plain
+	private     bool                                // the file is private, or may be
+	executable  bool                                // the file is a program
+	selected    disk.Attrs                          // of the file that options.Path selects
+	onlyAttrsOf names.Path                          // the one file whose attributes are needed; empty: all
+	sizeExact   bool                                // the content must have the size of its Candidate
+	copyNumber  int                                 // number in the file name, as in "talk (2).mp4"; 0 or 1: none
+	isDirect    bool                                // the content is an Item
+	sender      peer.ID                             // see Item.From
+	inHome      bool                                // the target may be in the data directory
+	sealedFile  *saving.SealedSource                // see saving.File.Sealed
+	openPlain   func(content.ID, int64) io.ReaderAt // see saving.Job.Plain
 
 	// keepsReplaced is true if the user has named a version, or gets one that is not the newest. The files that the download
 	// replaces may be the last copies of later work.

@@ -50,17 +50,12 @@ func (p PickedPart) fetchAttrs(ctx context.Context, d *Download) (disk.Attrs, er
 	return a.byPath[p.File], a.err
 }
 
-// selectedAttrsMax limits the attributes that are downloaded for one file of a share. It is enough for about 10,000 files.
-const selectedAttrsMax = 1 << 20
-
 // fetchSelectedAttrs finds the time and mode of the one file that is saved from the directory c. Without them, the file is private.
 func (d *Download) fetchSelectedAttrs(ctx context.Context, c resolve.Candidate, file names.Path) error {
 	if d.options.Output != nil {
 		return nil
 	}
-	if c.Group == "" { // a pin may be the only copy, so its times are worth a long download
-		d.attrsMax = selectedAttrsMax
-	}
+	d.onlyAttrsOf = file
 	all, err := d.Kind.FetchAttrs(ctx, c, nil)
 	if all != nil {
 		defer all.Discard()

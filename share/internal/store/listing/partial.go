@@ -1,13 +1,18 @@
 package listing
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"io"
+	"path"
+	"slices"
 	"sync"
 
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/system/bitfield"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -16,9 +21,9 @@ import (
 // larger listing, each part that is read costs a round trip.
 const wholeMax = 16
 
-// Download downloads a listing, first only the parts that Find reads, and then the rest with Fetch.
+// Download downloads a listing or attributes, first only the parts that a search reads, and then the rest with Fetch.
 type Download struct {
-	// Fetch downloads the listing into File. Its Sink is a Sink.
+	// Fetch downloads the listing into File. Its Sink writes to File, as a Sink does.
 	Fetch *fetch.Fetch
 	File  *File
 
@@ -36,12 +41,61 @@ type Download struct {
 
 // Find is like the function Find. The chunk groups that it downloads are not requested again by Fetch.
 func (d *Download) Find(ctx context.Context, p names.Path) (e names.Entry, found bool, err error) {
-	dials := ctx
+	err = d.readOnDemand(ctx, func(size int64) (err error) {
+		e, found, err = Find(d, size, p)
+		return err
+	})
+	return e, found, err
+}
+
+// CopyAttrsOf is for a download of attributes. It writes the lines of the file at p and of the directories above it to part.
+func (d *Download) CopyAttrsOf(ctx context.Context, p names.Path, part *File) error {
+	paths := []names.Path{disk.AttrsRoot}
+	for at := string(p); at != path.Dir(at); at = path.Dir(at) {
+		paths = append(paths, names.Path(at))
+	}
+	slices.Sort(paths)
+
+	var lines []byte
+	err := d.readOnDemand(ctx, func(size int64) error {
+		for _, p := range paths {
+			a, err := firstAttrsFrom(d, size, p)
+			if err != nil {
+				return err
+			}
+			if a.Path == p {
+				lines = disk.AppendAttrs(lines, a)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return part.CopyFrom(bytes.NewReader(lines))
+}
+
+// firstAttrsFrom returns the first line whose path is p or sorts after it, or the zero value.
+func firstAttrsFrom(r io.ReadSeeker, size int64, p names.Path) (disk.Attrs, error) {
+	if err := seekNearPath(r, size, string(p), attrsPath); err != nil {
+		return disk.Attrs{}, err
+	}
+	for a, err := range disk.ReadAttrs(r) {
+		if err != nil || a.Path >= p {
+			return a, err
+		}
+	}
+	return disk.Attrs{}, nil
+}
+
+// readOnDemand calls read, which may call Seek and Read, with the size of the content.
+func (d *Download) readOnDemand(ctx context.Context, read func(size int64) error) error {
+	dials := cmp.Or(d.Fetch.Dials, ctx)
 	ctx, cancel := context.WithCancel(ctx)
 	opened := make(chan struct{})
 	d.ended = make(chan struct{})
 	d.arrived = make(chan struct{}, 1)
-	d.partial = &fetch.Fetch{Sources: d.Fetch.Sources, Meter: d.Fetch.Meter, ID: d.Fetch.ID, Size: -1, Sink: partialSink{Sink{d.File}, d},
+	d.partial = &fetch.Fetch{Sources: d.Fetch.Sources, Meter: d.Fetch.Meter, ID: d.Fetch.ID, Size: -1, Sink: partialSink{d.Fetch.Sink, d},
 		Dials: dials, OnDemand: true, Opened: func() { close(opened) }}
 	go func() {
 		defer close(d.ended)
@@ -55,23 +109,22 @@ func (d *Download) Find(ctx context.Context, p names.Path) (e names.Entry, found
 	case <-opened:
 	case <-d.ended: // without an error, everything has already arrived
 		if d.err != nil {
-			return e, false, d.err
+			return d.err
 		}
 	}
 	size := d.partial.Size
 	if groups := content.GroupCount(size); groups <= wholeMax {
 		d.partial.Focus([]content.Span{{First: 0, Count: groups}})
 	}
-	e, found, err = Find(d, size, p)
-	if err != nil {
-		return e, false, err
+	if err := read(size); err != nil {
+		return err
 	}
 	cancel()
 	<-d.ended
 	d.Fetch.Size = size
 	d.Fetch.Outboard = d.partial.Outboard
 	d.Fetch.Have = d.have
-	return e, found, nil
+	return nil
 }
 
 // Seek implements io.Seeker for the function Find, which only seeks from the start.
@@ -119,7 +172,7 @@ func (d *Download) awaitGroup(index int64) error {
 
 // partialSink is a Sink that records which chunk groups it has.
 type partialSink struct {
-	Sink
+	fetch.Sink
 	to *Download
 }
 

@@ -3,12 +3,15 @@ package listing
 import (
 	"context"
 	"fmt"
+	"slices"
+	"sync/atomic"
 	"testing"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/tests/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -18,6 +21,7 @@ import (
 type holder struct {
 	list     []byte
 	outboard *content.Outboard
+	sent     atomic.Int64 // chunk groups
 }
 
 func (h *holder) Peer() peer.ID { return "holder" }
@@ -32,6 +36,7 @@ func (h *holder) Values(_ context.Context, _ content.ID, _ byte, first, count in
 
 func (h *holder) Span(_ context.Context, _ content.ID, size int64, span content.Span, fn func(int64, []byte) error) error {
 	for i := span.First; i < span.End(); i++ {
+		h.sent.Add(1)
 		if err := fn(i, h.list[i*content.GroupSize:][:content.GroupLen(size, i)]); err != nil {
 			return err
 		}
@@ -54,7 +59,7 @@ func TestFindDuringADownload(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			sources := fetch.SourceSetOf(id, &holder{list, outboard})
+			sources := fetch.SourceSetOf(id, &holder{list: list, outboard: outboard})
 			d := Download{File: f, Fetch: &fetch.Fetch{Sources: sources, Meter: sources.Meter, ID: id, Size: -1, Sink: Sink{f}}}
 			want := names.Path(paths[i*7919%entries])
 			if e, found, err := d.Find(t.Context(), want); err != nil || !found || e.Path != want {
@@ -62,5 +67,48 @@ func TestFindDuringADownload(t *testing.T) {
 			}
 			f.Discard()
 		}
+	}
+}
+
+func TestAttrsOfOneFileCostAPartOfTheDownload(t *testing.T) {
+	want := []disk.Attrs{disk.DirAttrs(disk.AttrsRoot, 0o750), disk.DirAttrs("bin", 0o700), {Path: "bin/tool", Mode: 0o755}}
+	var text []byte
+	for _, a := range want {
+		text = disk.AppendAttrs(text, a)
+	}
+	for i := 0; len(text) < 4*wholeMax*content.GroupSize; i++ {
+		text = disk.AppendAttrs(text, disk.Attrs{Path: names.Path(fmt.Sprintf("docs/%0200d", i)), Mode: 0o644})
+	}
+	id, outboard := peertest.HashOf(t, text)
+	source := &holder{list: text, outboard: outboard}
+	sources := fetch.SourceSetOf(id, source)
+
+	create := func() *File {
+		f, err := NewDir(t.TempDir()).Create()
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(f.Discard)
+		return f
+	}
+	arriving := create()
+	part := create()
+	d := Download{File: arriving, Fetch: &fetch.Fetch{Sources: sources, Meter: sources.Meter, ID: id, Size: -1, Sink: Sink{arriving}}}
+	if err := d.CopyAttrsOf(t.Context(), "bin/tool", part); err != nil {
+		t.Fatal(err)
+	}
+
+	var got []disk.Attrs
+	for a, err := range part.Attrs() {
+		if err != nil {
+			t.Fatal(err)
+		}
+		got = append(got, a)
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("the attributes are %+v, want %+v", got, want)
+	}
+	if sent := source.sent.Load(); sent > 2*wholeMax {
+		t.Errorf("%d of %d chunk groups were sent, want at most half", sent, 4*wholeMax)
 	}
 }
