@@ -104,7 +104,7 @@ func (d *drive) serveFile(w http.ResponseWriter, r *http.Request, at string, n *
 func (d *drive) listShares(ctx context.Context) (*davDir, error) {
 	revision := d.formatRevision()
 	var nodes []*davNode
-	for s, err := range d.gateway.cfg.Library.List(ctx) {
+	for s, err := range d.gateway.cfg.Library.ListPage(ctx, share.ListOptions{AcceptRecent: true}) {
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
 		}

@@ -55,6 +55,7 @@ type Files struct {
 	Thumbnails *thumbnail.Maker
 	rechecks   recheckQueue
 	notices    notices
+	recent     recentChanges
 	loans      loans
 	Hashed     atomic.Int64 // number of bytes that were read to check or hash files
 }

@@ -12,10 +12,11 @@ import (
 )
 
 const (
-	noticesQueuedMax = 1024    // for one observer
-	noticedMax       = 100_000 // beyond this number of changed shares, some are reported again
-	doubtedMax       = 16
-	doubtedRest      = 250 * time.Millisecond // limits the work that the requests of other peers can cause
+	noticesQueuedMax  = 1024    // for one observer
+	noticedMax        = 100_000 // beyond this number of changed shares, some are reported again
+	doubtedMax        = 16
+	doubtedRest       = 250 * time.Millisecond // limits the work that the requests of other peers can cause
+	doubtedRestFactor = 10                     // after a large directory, the rest is so many times as long as the work
 )
 
 // notices tells the user once about each change of a share's state.
@@ -94,10 +95,11 @@ func (fl *Files) KeepExaminingDoubted(ctx context.Context) error {
 	for {
 		select {
 		case key := <-fl.notices.doubted:
+			began := time.Now()
 			if r, ok, err := fl.Catalog.Share(key); ok && err == nil {
 				fl.Examine(ctx, &r.Share, r) // after an error, the next request causes another attempt
 			}
-			chans.Await(ctx, time.After(doubtedRest))
+			chans.Await(ctx, time.After(max(doubtedRest, doubtedRestFactor*time.Since(began))))
 		case <-ctx.Done():
 			return nil
 		}

@@ -4,10 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io/fs"
-	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
@@ -21,7 +18,18 @@ import (
 // Examine checks a share on the disk, and sets s.State. For a directory that is not watched, or whose listing
 // is damaged, it also sets s.Problems.
 func (fl *Files) Examine(ctx context.Context, s *report.Share, r catalog.Record) error {
-	err := fl.findStateAndProblems(ctx, s, r)
+	return fl.examine(ctx, s, r, fl.findChangedFiles)
+}
+
+// ExamineOrRecall is Examine for frequent callers. For the files of a large directory, it reuses a recent result.
+func (fl *Files) ExamineOrRecall(ctx context.Context, s *report.Share, r catalog.Record) error {
+	return fl.examine(ctx, s, r, fl.recallChangedFiles)
+}
+
+type changeFinder func(context.Context, catalog.Record) (*report.Problems, error)
+
+func (fl *Files) examine(ctx context.Context, s *report.Share, r catalog.Record, findChanged changeFinder) error {
+	err := fl.findStateAndProblems(ctx, s, r, findChanged)
 	if err != nil || ctx.Err() != nil || r.Watch != nil {
 		return err
 	}
@@ -34,7 +42,7 @@ func (fl *Files) Examine(ctx context.Context, s *report.Share, r catalog.Record)
 	return nil
 }
 
-func (fl *Files) findStateAndProblems(ctx context.Context, s *report.Share, r catalog.Record) (err error) {
+func (fl *Files) findStateAndProblems(ctx context.Context, s *report.Share, r catalog.Record, findChanged changeFinder) (err error) {
 	s.State, err = fl.State(ctx, r)
 	if err != nil || r.Kind != names.KindDir || s.State != report.StateShared {
 		return err
@@ -50,8 +58,8 @@ func (fl *Files) findStateAndProblems(ctx context.Context, s *report.Share, r ca
 	if r.Watch != nil {
 		return nil
 	}
-	changed, err := fl.findChangedFiles(ctx, r)
-	s.Problems = append(changed.First, r.Problems...)
+	changed, err := findChanged(ctx, r)
+	s.Problems = slices.Concat(changed.First, r.Problems)
 	s.ProblemCount = r.ProblemCount + changed.Count
 	s.Problems = s.Problems[:min(len(s.Problems), report.ProblemsMax)]
 	return err
@@ -157,37 +165,6 @@ func (fl *Files) HasShare(id content.ID) (bool, error) {
 		}
 	}
 	return false, err
-}
-
-// changedMax is how many files of a directory Examine checks: 10,000 take about 30 ms.
-const changedMax = 10_000
-
-// findChangedFiles returns which files of a directory were deleted or modified since the directory was added. It
-// checks at most changedMax files. Deleted and modified files are not served, except for the old content of a
-// file that has only grown.
-func (fl *Files) findChangedFiles(ctx context.Context, r catalog.Record) (*report.Problems, error) {
-	files, err := fl.Catalog.FirstFiles(r, changedMax)
-	found := &report.Problems{}
-	for _, f := range files {
-		if err := ctx.Err(); err != nil {
-			return found, err
-		}
-		local := filepath.ToSlash(strings.TrimPrefix(f.Path[len(r.Path):], string(filepath.Separator)))
-		info, err := disk.Stat(f.Path)
-		switch {
-		case errors.Is(err, fs.ErrNotExist):
-			found.Add(report.Problem{Path: names.Escape(local), Why: "it no longer exists", Key: "entry.gone"})
-		case err != nil:
-			found.Add(report.ProblemOf(local, err))
-		case f.Identity.MayHaveGrown(disk.IdentityOf(info)) && fl.mayStillBeginWithContent(ctx, f):
-			found.Add(report.Problem{Path: names.Escape(local), Why: "it has grown since it was added", Key: "entry.changed", Kept: true})
-		case info.Size() != f.Identity.Size || disk.IdentityOf(info).Mtime != f.Identity.Mtime:
-			found.Add(report.Problem{Path: names.Escape(local), Why: "it has changed since it was added", Key: "entry.changed"})
-		case f.Identity.Ctime == disk.CtimeDoubted:
-			found.Add(report.Problem{Path: names.Escape(local), Why: "it may not have been written completely, and is being read again", Key: "entry.read_again"})
-		}
-	}
-	return found, err
 }
 
 // mayStillBeginWithContent reports whether a file that has grown still begins with the content that was shared. It also returns
