@@ -222,3 +222,23 @@ func TestSealedFileDoesNotHideOrdinaryOneFromFollower(t *testing.T) {
 		t.Errorf("unpin has left %+v", left)
 	}
 }
+
+func TestSealingCanBeRepeatedAfterAPanic(t *testing.T) {
+	testset.Long(t, "starts a group on the real clock")
+	t.Parallel()
+	o := startOffice(t)
+	_, owner := newOwner(t)
+	must(0, o.ann.sealed.SetOwner(*owner))(t)
+	path := filepath.Join(o.ann.dir, "letter")
+	must(0, os.WriteFile(path, []byte("text"), 0o600))(t)
+
+	func() {
+		defer func() {
+			if recover() == nil {
+				t.Error("the first Stage has reported no progress")
+			}
+		}()
+		o.ann.sealed.Stage(t.Context(), sealed.StageOptions{Group: "office", Path: path, Progress: func(share.Progress) { panic("a fault") }})
+	}()
+	must(o.ann.sealed.Stage(t.Context(), sealed.StageOptions{Group: "office", Path: path}))(t).Release()
+}

@@ -110,11 +110,16 @@ func (x *Index) Stage(ctx context.Context, o StageOptions) (s Staged, err error)
 	if !ok {
 		return s, ErrBusy
 	}
-	s.Release = release
+	defer func() {
+		if s.Release == nil { // also after a panic
+			release()
+		}
+	}()
+
 	if err := x.prepareSealedVersion(ctx, group, o, owner, &s); err != nil {
-		release()
 		return Staged{}, err
 	}
+	s.Release = release
 	return s, nil
 }
 
