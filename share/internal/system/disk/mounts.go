@@ -34,9 +34,6 @@ type Mounts struct {
 
 const mountsFile = "mounts.txt"
 
-// rememberMax is the maximum number of recorded mount points.
-const rememberMax = 1000
-
 // NewMounts returns the mount points that are recorded in this peer's data directory.
 func NewMounts(home string) *Mounts {
 	return &Mounts{file: filepath.Join(home, mountsFile), home: realPath(home)}
@@ -92,14 +89,13 @@ func notMountedError(dir, at, list string) error {
 	return fmt.Errorf("%s: %w at %s, which is listed in %s", names.Escape(dir), report.ErrNotMounted, names.Escape(at), names.Escape(list))
 }
 
-// rememberMount records a mount point, unless another goroutine has already done so. If there are too many, it
-// removes the oldest one. This may happen if each daily backup has its own mount point.
+// rememberMount records a mount point, unless another goroutine has already done so.
 func (m *Mounts) rememberMount(at string) {
 	m.editSavedMountPoints(func(list []string) []string {
 		if slices.Contains(list, at) {
 			return list
 		}
-		return append(list[max(0, len(list)+1-rememberMax):], at)
+		return append(list, at)
 	})
 }
 

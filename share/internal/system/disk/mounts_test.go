@@ -3,6 +3,7 @@ package disk
 import (
 	"os"
 	"slices"
+	"strconv"
 	"sync"
 	"testing"
 )
@@ -17,10 +18,28 @@ func TestMountsAreRememberedOnce(t *testing.T) {
 	if list := m.readSavedMountPoints(); len(list) != 1 {
 		t.Errorf("%q, want one line", list)
 	}
-	m.editSavedMountPoints(func([]string) []string { return slices.Repeat([]string{"/mnt/old"}, rememberMax) })
+}
+
+func TestOldMountIsNotForgotten(t *testing.T) {
+	m := NewMounts(t.TempDir())
+	m.rememberMount("/mnt/usb")
+	m.editSavedMountPoints(func(list []string) []string { return append(list, slices.Repeat([]string{"/mnt/backup"}, 2000)...) })
 	m.rememberMount("/mnt/new")
-	if list := m.readSavedMountPoints(); len(list) != rememberMax || list[rememberMax-1] != "/mnt/new" {
-		t.Errorf("%d lines, want %d with the newest", len(list), rememberMax)
+	if list := m.readSavedMountPoints(); list[0] != "/mnt/usb" || list[len(list)-1] != "/mnt/new" {
+		t.Errorf("the list goes from %s to %s, want the oldest and the newest", list[0], list[len(list)-1])
+	}
+}
+
+func TestWalkRecordsEachMount(t *testing.T) {
+	var w Walker
+	const mounts = 300
+	for i := range mounts {
+		if err := w.checkAndRecordMount(strconv.Itoa(i), true); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if len(w.Mounts) != mounts {
+		t.Errorf("%d mounts are recorded, want %d", len(w.Mounts), mounts)
 	}
 }
 

@@ -14,10 +14,8 @@ const (
 	// capabilities, are not copied to the new file, because they were meant for the data of the replaced
 	// file.
 	notesPrefix = "user."
-	// attributeMax is the largest size of an extended attribute in Linux, and attributesMax the maximum
-	// number of copied attributes.
-	attributeMax  = 64 << 10
-	attributesMax = 64
+	// attributeMax is the largest size of an extended attribute in Linux.
+	attributeMax = 64 << 10
 )
 
 func readXattrs(f *os.File) (access []byte, notes map[string][]byte) {
@@ -31,7 +29,7 @@ func readXattrs(f *os.File) (access []byte, notes map[string][]byte) {
 		return access, nil
 	}
 	for name := range strings.SplitSeq(string(buf[:n]), "\x00") {
-		if !strings.HasPrefix(name, notesPrefix) || len(notes) == attributesMax {
+		if !strings.HasPrefix(name, notesPrefix) {
 			continue
 		}
 		if n, err := unix.Fgetxattr(fd, name, buf); err == nil {

@@ -60,7 +60,7 @@ type Walker struct {
 	Meant func(local string) error
 
 	Mounted []string // paths where another disk was mounted at the previous walk
-	Mounts  []string // set by Walk: paths where another disk is mounted now, and the paths in Mounted whose disk is missing; at most mountsMax
+	Mounts  []string // set by Walk: paths where another disk is mounted now, and the paths in Mounted whose disk is missing
 	// HiddenCount is set by Walk: number of hidden files and directories that are left out because Hidden is false.
 	HiddenCount int
 	Away        bool // set by Walk: the disk at a path in Mounted or Mounts is missing or was replaced
@@ -96,8 +96,6 @@ func (w *Walker) isExcluded(local string, dir bool, ignored *patterns) bool {
 	return true
 }
 
-const mountsMax = 100
-
 var errUnmounted = errors.New("its disk is no longer mounted")
 
 // checkAndRecordMount adds the directory local to w.Mounts if a disk is mounted there now, or was at the previous walk.
@@ -105,7 +103,7 @@ var errUnmounted = errors.New("its disk is no longer mounted")
 // checkAndRecordMount sets w.Away and returns an error.
 func (w *Walker) checkAndRecordMount(local string, onOtherDisk bool) error {
 	was := slices.Contains(w.Mounted, local)
-	if (onOtherDisk || was) && len(w.Mounts) < mountsMax {
+	if onOtherDisk || was {
 		w.Mounts = append(w.Mounts, local)
 	}
 	if was && !onOtherDisk {
