@@ -14,7 +14,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
-// ListCopies returns the versions of the file at p that a device has, which may be this one.
+// ListCopies returns the versions of the file at p that a device has, which may be this one. Another device lists only the
+// newest messages.CopiesMax.
 func (h Handle) ListCopies(ctx context.Context, device peer.ID, p names.Path) ([]messages.Copy, error) {
 	if device == h.Syncer.Node.ID() {
 		return h.f.holdings.listCopies(ctx, p)
@@ -29,7 +30,7 @@ func (h *holdings) listCopiesForOther(ctx context.Context, p names.Path) ([]mess
 	if len(copies) > 0 && h.withholds(string(p)) {
 		return nil, err
 	}
-	return copies, err
+	return copies[:min(len(copies), messages.CopiesMax)], err
 }
 
 // listCopies returns the versions of a file on this device. Of the kept files, it reveals only those that were once synced, because
@@ -68,5 +69,5 @@ func (h *holdings) listCopies(ctx context.Context, p names.Path) (copies []messa
 		}
 	}
 	slices.SortFunc(copies, func(a, b messages.Copy) int { return cmp.Compare(b.Time, a.Time) })
-	return copies[:min(len(copies), messages.CopiesMax)], ctx.Err()
+	return copies, ctx.Err()
 }

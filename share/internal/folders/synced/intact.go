@@ -124,11 +124,10 @@ func readWitness(p names.Path, v index.Version, here content.ID) placing.Witness
 // keepIfMovedWithDamage is called before the deleted file at p is set aside.
 func (u *update) keepIfMovedWithDamage(p names.Path, s *placing.Source) {
 	deletion := u.state.Get(p)
-	v := deletion
-	for i := 0; v.Next != "" && i < renamesMax; i++ {
-		p = v.Next
-		v = u.state.Get(v.Next)
+	for next := range followRenames(u.state.Get, p) {
+		p = next
 	}
+	v := u.state.Get(p)
 	if !index.IsFile(v.ID) || deletion.Next == "" {
 		return
 	}

@@ -1,6 +1,7 @@
 package synced
 
 import (
+	"iter"
 	"path"
 	"slices"
 
@@ -83,8 +84,15 @@ func collectAwaited(s *state.Folder, wanted []names.Path) awaitedFiles {
 	return a
 }
 
-// renamesMax is the number of renames of one file that are followed.
-const renamesMax = 100
+// followRenames yields the paths that the file at p has had since, in order. The renames may form a circle.
+func followRenames(get func(names.Path) index.Version, p names.Path) iter.Seq[names.Path] {
+	return func(yield func(names.Path) bool) {
+		seen := map[names.Path]bool{}
+		for next := get(p).Next; next != "" && !seen[next] && yield(next); next = get(next).Next {
+			seen[next] = true
+		}
+	}
+}
 
 // lacksSuccessor reports whether the deleted file at p may live on in one that has not arrived.
 func (a awaitedFiles) lacksSuccessor(s *state.Folder, p names.Path) bool {
@@ -93,7 +101,7 @@ func (a awaitedFiles) lacksSuccessor(s *state.Folder, p names.Path) bool {
 	if !index.IsFile(was.ID) {
 		return false
 	}
-	for next, i := v.Next, 0; next != "" && i < renamesMax; next, i = s.Get(next).Next, i+1 {
+	for next := range followRenames(s.Get, p) {
 		if a.paths[next] {
 			return true
 		}

@@ -23,24 +23,43 @@ type Life struct {
 	Paths []names.Path
 }
 
-// pathsMax limits the renames and conflict copies that LifeOf follows.
-const pathsMax = 16
-
 // LifeOf returns the life of the file at p, as far as the history can be read.
 func (l *Log) LifeOf(p names.Path) Life {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	life := Life{Versions: map[content.ID]state.File{}}
-	for end, renames := math.MaxInt, 0; p != "" && renames < pathsMax; renames++ {
-		life.addPath(p)
-		p, end = l.addChangesOf(&life, p, end)
+	renamesTo := map[names.Path][]rename{}
+	for end := math.MaxInt; p != ""; {
+		renames, wasRead := renamesTo[p]
+		if !wasRead {
+			life.addPath(p)
+			renames = l.addChangesOf(&life, p, end)
+			renamesTo[p] = renames
+		}
+		last := findLastBefore(renames, end)
+		p, end = last.from, last.line
 	}
 	return life
 }
 
-// addChangesOf adds the changes of p and of its conflict copies before the line end.
-// It returns the path from which the file was last renamed, and that line.
-func (l *Log) addChangesOf(life *Life, p names.Path, end int) (from names.Path, renamedAt int) {
+// rename is a line of the history that gives a file a new path.
+type rename struct {
+	from names.Path
+	line int
+}
+
+// findLastBefore returns the zero value if no rename is before the line end.
+func findLastBefore(renames []rename, end int) rename {
+	for _, r := range slices.Backward(renames) {
+		if r.line < end {
+			return r
+		}
+	}
+	return rename{}
+}
+
+// addChangesOf adds the changes of p and of its conflict copies before the line end. It returns those that are renames to p.
+func (l *Log) addChangesOf(life *Life, p names.Path, end int) (renames []rename) {
 	quoted, _ := json.Marshal(strings.TrimSuffix(string(p), path.Ext(string(p)))) // a string never fails
 	stem := quoted[:len(quoted)-1]
 	position := 0
@@ -61,16 +80,15 @@ func (l *Log) addChangesOf(life *Life, p names.Path, end int) (from names.Path, 
 		life.addPath(c.Path)
 		life.addPath(c.To)
 		if c.From != "" && c.Path == p {
-			from = c.From
-			renamedAt = position
+			renames = append(renames, rename{c.From, position})
 		}
 		return nil
 	})
-	return from, renamedAt
+	return renames
 }
 
 func (l *Life) addPath(p names.Path) {
-	if p != "" && len(l.Paths) < pathsMax && !slices.Contains(l.Paths, p) {
+	if p != "" && !slices.Contains(l.Paths, p) {
 		l.Paths = append(l.Paths, p)
 	}
 }

@@ -91,7 +91,8 @@ func confirmVersions(ctx context.Context, h synced.Handle, life history.Life) (c
 		ctx, cancel := patience.WithTimeout(ctx, listMax)
 		for i, p := range life.Paths {
 			copies, err := h.ListCopies(ctx, d.Peer, p)
-			allAnswered = allAnswered && err == nil
+			mayBeCut := len(copies) == messages.CopiesMax
+			allAnswered = allAnswered && err == nil && !mayBeCut
 			for _, c := range copies {
 				confirmed[c.ID] = true
 				_, known := life.Versions[c.ID]
