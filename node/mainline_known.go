@@ -103,20 +103,27 @@ func (n *Node) keepAppointment(ctx context.Context, client *mainline.Client, a a
 	}
 }
 
+// updateKnown returns the known devices. The lists take turns, so that many absent contacts do not use up absentMax before
+// the members of a group.
 func (m *meetings) updateKnown(ctx context.Context) (all []peer.ID) {
 	m.mu.Lock()
 	lists := m.lists
 	before := m.known
 	m.mu.Unlock()
 	known := map[peer.ID]time.Time{}
+	rank := map[peer.ID]int{} // best position in a list
 	for _, list := range lists {
-		for _, p := range list(ctx) {
+		for i, p := range list(ctx) {
 			if known[p].IsZero() {
 				all = append(all, p)
 				known[p] = cmp.Or(before[p], time.Now())
+				rank[p] = i
 			}
+			rank[p] = min(rank[p], i)
 		}
 	}
+	slices.SortStableFunc(all, func(a, b peer.ID) int { return rank[a] - rank[b] })
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.known = known
