@@ -303,7 +303,7 @@ func TestBadRequests(t *testing.T) {
 		"good":          {RemoveRequest{What: "x"}, nil},
 		"unknown field": {map[string]string{"wat": "x"}, api.ErrNotOffered},
 		"wrong type":    {map[string]int{"what": 1}, &fault.Error{Code: fault.Usage}},
-		"too large":     {RemoveRequest{What: strings.Repeat("x", api.BodyMax)}, &fault.Error{Code: fault.Usage}},
+		"too large":     {RemoveRequest{What: strings.Repeat("x", api.RequestMax)}, &fault.Error{Code: fault.Usage}},
 		"no object":     {"what", &fault.Error{Code: fault.Usage}},
 	} {
 		t.Run(name, func(t *testing.T) {

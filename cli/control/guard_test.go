@@ -172,9 +172,9 @@ func TestGuardOnTCP(t *testing.T) {
 		})
 	}
 	t.Run("body too large", func(t *testing.T) {
-		got := rawRequest(t, self, "POST", pathShares, self, []string{auth, isJSON}, strings.Repeat("x", api.BodyMax+1))
+		got := rawRequest(t, self, "POST", pathShares, self, []string{auth, isJSON}, strings.Repeat("x", api.RequestMax+1))
 		if got.StatusCode != 413 {
-			t.Errorf("body of %d bytes = %d, want 413", api.BodyMax+1, got.StatusCode)
+			t.Errorf("body of %d bytes = %d, want 413", api.RequestMax+1, got.StatusCode)
 		}
 	})
 }

@@ -513,7 +513,7 @@ func (l *live) refused(t *testing.T) {
 			l.ask(l.client.HTTP, method, path, 415, `{}`, "Content-Type", "text/plain")
 		}
 	}
-	l.ask(&l.tcp, "POST", pathShares, http.StatusRequestEntityTooLarge, `{"path":"`+strings.Repeat("x", api.BodyMax)+`"}`, "Authorization", "Bearer "+l.ann.server.token)
+	l.ask(&l.tcp, "POST", pathShares, http.StatusRequestEntityTooLarge, `{"path":"`+strings.Repeat("x", api.RequestMax)+`"}`, "Authorization", "Bearer "+l.ann.server.token)
 	for what, err := range map[string]error{
 		"an unknown share":    l.client.Remove(t.Context(), RemoveRequest{What: "no such"}, func(api.Event) {}),
 		"an unknown transfer": second(l.client.ChangeTransfer(t.Context(), "pause", jobs.TransferRequest{ID: "no such"})),

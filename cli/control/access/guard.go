@@ -63,8 +63,12 @@ func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		r, release = own.abortAtEnd(r)
 		defer release()
 	}
-	if !isUpload(r) { // limit all bodies except uploads, which have their own limit
+	switch {
+	case isUpload(r): // it has its own limit
+	case r.URL.Path == PathLogin:
 		r.Body = http.MaxBytesReader(w, r.Body, api.BodyMax)
+	default:
+		r.Body = http.MaxBytesReader(w, r.Body, api.RequestMax)
 	}
 	g.next.ServeHTTP(w, r)
 }

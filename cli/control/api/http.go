@@ -17,7 +17,10 @@ import (
 
 const (
 	headerMax = 64 << 10 // approximate maximum size of a request's header in bytes
-	BodyMax   = 1 << 20  // maximum size of a request's body in bytes
+	// RequestMax is the maximum size of a request's body in bytes. It has room for an offer of 10,000 files with long paths.
+	RequestMax = 16 << 20
+	// BodyMax replaces RequestMax for a login, which any client may try. Earlier releases accept no longer body at all.
+	BodyMax = 1 << 20
 
 	headerTimeout = 10 * time.Second
 	BodyTimeout   = 30 * time.Second // time limit for reading a request's body
@@ -105,10 +108,10 @@ func (c *addressConn) Close() error {
 	return c.Conn.Close()
 }
 
-// Serve runs an HTTP server on l in goroutines of g until ctx ends.
+// Serve runs an HTTP server on l in goroutines of g until ctx ends. It logs the panics of h; see WithLog.
 func Serve(ctx context.Context, g *errgroup.Group, l net.Listener, h http.Handler) {
 	server := &http.Server{
-		Handler:           BoundBodies(h, BodyTimeout),
+		Handler:           BoundBodies(catchPanics(h, abortAnswer), BodyTimeout),
 		BaseContext:       func(net.Listener) context.Context { return ctx },
 		ConnContext:       func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) },
 		ReadHeaderTimeout: headerTimeout,

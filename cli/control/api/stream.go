@@ -27,8 +27,8 @@ import (
 )
 
 const (
-	LineMax  = 4 << 20   // maximum length of a line in bytes; an error with many candidates is long
-	frameMax = 256 << 10 // maximum number of raw bytes after one data event
+	LineMax  = 2 * RequestMax // maximum length of a line in bytes; an offer with many files is long
+	frameMax = 256 << 10      // maximum number of raw bytes after one data event
 )
 
 // Content types. An answer of the type ContentTypeFrames has raw bytes after its data events.
@@ -42,13 +42,14 @@ const (
 // the same stream as the events about it. So they arrive in order, and a client can't mistake an error for
 // the end of the file. In a plain HTTP body, an error could only be in a trailer, which few clients read.
 //
-// Its methods are safe for concurrent use. A client that does not read blocks only its own operation.
+// Its methods are safe for concurrent use. A client that does not read blocks only its own operation. After the handler
+// has returned, they send nothing, so a callback may outlive the request.
 type Stream struct {
 	r *http.Request
 
-	mu    sync.Mutex // held while a line and its raw bytes are written
-	w     http.ResponseWriter
-	begun bool // Begin was called
+	mu    sync.Mutex          // guards w and begun; held while a line and its raw bytes are written
+	w     http.ResponseWriter // nil after the handler has returned
+	begun bool                // Begin was called
 
 	enlarge sync.Once // calls enlargeSendBuffer before the first raw bytes
 }
@@ -62,9 +63,35 @@ func NewStream(w http.ResponseWriter, r *http.Request, contentType string) *Stre
 // Begin must be called before anything is sent. Errors before this call get their own HTTP status, and later
 // ones are events.
 func (s *Stream) Begin(contentType string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.w == nil {
+		return
+	}
+
 	s.w.Header().Set("Content-Type", contentType)
 	MarkAsStream(s.w.Header())
 	s.begun = true
+}
+
+// errAnswerEnded is returned for a write after the handler has returned.
+var errAnswerEnded = errors.New("the answer has ended")
+
+// close must be called before the handler returns, because net/http then reuses the buffers of the response.
+func (s *Stream) close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.w = nil
+}
+
+// write calls do with the response, unless the handler has returned.
+func (s *Stream) write(do func(w http.ResponseWriter) error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.w == nil {
+		return errAnswerEnded
+	}
+	return do(s.w)
 }
 
 // MarkAsStream sets the headers that keep caches and proxies from storing a response or holding it back.
@@ -80,11 +107,9 @@ func (s *Stream) Send(e Event) {
 	}
 }
 
-func (s *Stream) Flush() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return http.NewResponseController(s.w).Flush()
-}
+func (s *Stream) Flush() error { return s.write(flush) }
+
+func flush(w http.ResponseWriter) error { return http.NewResponseController(w).Flush() }
 
 // SendLater is like Send, but leaves the event in the buffer.
 func (s *Stream) SendLater(e Event) { s.bufferLine(EncodeEvent(e)) }
@@ -97,22 +122,22 @@ func (s *Stream) bufferLine(line []byte, err error) error {
 	if err != nil {
 		return err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	_, err = s.w.Write(append(line, '\n'))
-	return err
+	return s.write(func(w http.ResponseWriter) error {
+		_, err := w.Write(append(line, '\n'))
+		return err
+	})
 }
 
 func (s *Stream) writeAndFlush(line, data []byte) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if _, err := s.w.Write(append(line, '\n')); err != nil {
-		return err
-	}
-	if _, err := s.w.Write(data); err != nil {
-		return err
-	}
-	return http.NewResponseController(s.w).Flush()
+	return s.write(func(w http.ResponseWriter) error {
+		if _, err := w.Write(append(line, '\n')); err != nil {
+			return err
+		}
+		if _, err := w.Write(data); err != nil {
+			return err
+		}
+		return flush(w)
+	})
 }
 
 // Write sends p as data events with raw bytes, or directly to a client in this process.
@@ -164,7 +189,7 @@ func (s *Stream) Fail(err error) {
 	s.Send(fault.Of(err))
 }
 
-// End ends the answer with an error or with its last event, which may be nil.
+// End ends the answer with an error or with its last event, which may be nil. Only the handler itself may call it.
 func (s *Stream) End(last Event, err error) {
 	switch {
 	case err != nil && s.begun:
@@ -235,7 +260,8 @@ func Decode[T any](w http.ResponseWriter, r *http.Request) (req T, ok bool) {
 		err = errors.New("more than one object")
 	}
 	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		WriteErrorStatus(w, http.StatusRequestEntityTooLarge, fault.Errorf(fault.Usage, "the body has more than %d bytes", tooLarge.Limit))
+		WriteErrorStatus(w, http.StatusRequestEntityTooLarge, fault.Errorf(fault.Usage, "the request has more than %d bytes", tooLarge.Limit).
+			WithHint("name fewer files at a time, or their folder"))
 		return req, false
 	}
 	WriteError(w, fault.Errorf(fault.Usage, "the body is not as expected: %s", fault.OneLine(err.Error())))
@@ -254,6 +280,7 @@ func Runs[Req any](do func(r *http.Request, req Req, out *Stream) (last Event, e
 	return func(w http.ResponseWriter, r *http.Request) {
 		if req, ok := Decode[Req](w, r); ok {
 			out := &Stream{w: w, r: r}
+			defer out.close()
 			out.End(do(r, req, out))
 		}
 	}
@@ -264,6 +291,7 @@ func Runs[Req any](do func(r *http.Request, req Req, out *Stream) (last Event, e
 func Streams(do func(r *http.Request, out *Stream) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		out := &Stream{w: w, r: r}
+		defer out.close()
 		out.End(nil, do(r, out))
 	}
 }
