@@ -425,6 +425,7 @@ func TestDetachedLinkIsListedUntilItIsStopped(t *testing.T) {
 }
 
 func TestLinksAreLimited(t *testing.T) {
+	testset.Long(t, "opens 256 links")
 	p := startRunning(t)
 	s := p.add(t, "a.txt", []byte("a"))
 	var last func() error

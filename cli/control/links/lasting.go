@@ -12,7 +12,7 @@ import (
 // OfferLinksName is a file with a JSON object: the URLs of the links that outlast a restart, by the IDs of their offers.
 const OfferLinksName = "offer-links.json"
 
-const offerLinksMax = 64 << 10 // bytes
+const offerLinksMax = LinksMax << 10 // bytes
 
 // KeepOfferLink stores the link of an offer for ReopenKeptLinks, and forgets those that have ended.
 func (s *Server) KeepOfferLink(id string) {

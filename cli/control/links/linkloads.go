@@ -37,7 +37,7 @@ type linkLoads struct {
 	changed    chans.Bell   // rings after a download or an upload
 
 	mu    sync.Mutex
-	by    map[netip.Addr]*linkLoad  // guarded by mu; at most loadersMax
+	by    map[netip.Addr]*linkLoad  // guarded by mu; at most loadersMax of them are unfinished
 	conns map[string]*confirmedConn // guarded by mu: the open connections, by remote address
 }
 
@@ -259,24 +259,40 @@ func (t *linkLoads) recordDownload(from netip.Addr, note func(*linkLoad)) {
 func (t *linkLoads) updateLoad(from netip.Addr, allFiles int, change func(*linkLoad)) (_ share.OfferPick, hasAll bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.by[from] == nil && len(t.by) < loadersMax {
-		t.by[from] = t.newLoad(share.OfferPick{Of: allFiles})
+	g, isKnown := t.by[from]
+	if !isKnown {
+		g = t.newLoad(share.OfferPick{Of: allFiles})
 	}
-	g := t.by[from]
-	if g == nil || g.told {
+	if g.told {
 		return share.OfferPick{}, false
 	}
+
 	before := g.pick
 	change(g)
 	hasEachFile := allFiles > 0 && g.pick.Count >= allFiles
 	lacksItem := slices.ContainsFunc(g.items, func(i loadedItem) bool { return !i.whole })
-	if hasEachFile || !lacksItem {
-		g.told = true
+	g.told = hasEachFile || !lacksItem
+	if !g.told && !isKnown && t.countUnfinished() >= loadersMax {
+		return share.OfferPick{}, false
+	}
+
+	t.by[from] = g
+	if g.told {
 		g.files = nil
 	} else if g.pick != before {
 		return g.pick, false
 	}
 	return share.OfferPick{}, g.told
+}
+
+// countUnfinished leaves out the addresses that have everything, because the offer's uses limit those. The caller holds t.mu.
+func (t *linkLoads) countUnfinished() (n int) {
+	for _, g := range t.by {
+		if !g.told {
+			n++
+		}
+	}
+	return n
 }
 
 // addRange records that a range of an item was sent. size is the size of the whole item in bytes. If the range is not confirmed,

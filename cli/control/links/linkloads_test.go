@@ -1,6 +1,9 @@
 package links
 
-import "testing"
+import (
+	"net/netip"
+	"testing"
+)
 
 func TestResumedDownloadIsWhole(t *testing.T) {
 	cut := func(number, first, end int64) sentRange { return sentRange{byteRange{first, end}, number, false} }
@@ -21,5 +24,18 @@ func TestResumedDownloadIsWhole(t *testing.T) {
 		if item.whole != c.whole {
 			t.Errorf("%s: whole is %v", name, item.whole)
 		}
+	}
+}
+
+func TestEachCompleteDownloadCounts(t *testing.T) {
+	const guests = 2 * loadersMax
+	told := 0
+	loads := newLinkLoads(1, func(netip.Addr) { told++ })
+	for i := range guests {
+		loads.recordDownload(netip.AddrFrom4([4]byte{10, 0, 0, byte(i)}), func(g *linkLoad) { g.hasLooked = true })
+		loads.recordDownload(netip.AddrFrom4([4]byte{10, 0, 1, byte(i)}), func(g *linkLoad) { g.items[0].whole = true })
+	}
+	if told != guests || len(loads.by) != guests+loadersMax {
+		t.Errorf("%d downloads were reported and %d addresses kept, want %d and %d", told, len(loads.by), guests, guests+loadersMax)
 	}
 }

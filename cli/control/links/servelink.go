@@ -98,8 +98,8 @@ const (
 	// from one address. A browser opens six, so a school class of 40 behind one address needs 240.
 	LinkConns     = 512
 	linkConnsEach = 256
-	// LinksMax is the maximum number of links that are served at the same time.
-	LinksMax = 32
+	// LinksMax is the maximum number of links that are served at the same time. Each open offer has one.
+	LinksMax = 256
 	// Default limits for received files: an hour of video from a phone, and all pictures of a wedding. Each
 	// file must also fit on the disk.
 	linkReceiveBytes = 64 << 30
