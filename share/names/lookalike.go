@@ -88,8 +88,9 @@ type Lookalikes struct {
 	bySkeleton map[string][]string // maps what a name looks like (see confusableSkeletons) to at most two names that look like this, with different lookup forms
 }
 
-// lookalikesMax is the maximum length of bySkeleton. Add ignores further names.
-const lookalikesMax = 20_000
+// lookalikesMax is the maximum length of bySkeleton. Add ignores further names. A full trust book fits, with two texts for
+// each name.
+const lookalikesMax = 200_000
 
 func (l *Lookalikes) Add(name string) {
 	for _, key := range confusableSkeletons(name) {

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 func TestMixedScripts(t *testing.T) {
@@ -57,6 +59,10 @@ func TestLookalikes(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestLookalikesAreBounded(t *testing.T) {
+	testset.Long(t, "adds 200,000 names")
 	var l Lookalikes
 	for i := range lookalikesMax + 10 {
 		l.Add(fmt.Sprintf("%x", i))

@@ -22,10 +22,11 @@ const (
 	bookName    = "trust.txt"
 	bookVersion = "version 1"
 	// bookMax is the maximum size of the trust book's file in bytes.
-	bookMax = 8 << 20
-	// bookEntriesMax is the maximum number of entries, which keeps a book smaller than bookMax. An entry has
-	// at most about 700 bytes, because a name of 255 bytes can become longer when it is quoted.
-	bookEntriesMax = 10_000
+	bookMax = 128 << 20
+	// bookEntriesMax is the maximum number of entries of each kind, so that the choices, which downloads add, leave room
+	// for contacts and blocks. It keeps a book smaller than bookMax. A choice has at most about 700 bytes, because a name
+	// of 255 bytes can become longer when it is quoted.
+	bookEntriesMax = 100_000
 )
 
 const bookHead = `# The trust book of p2pshare: whom you trust as what, which publisher each bare
@@ -42,13 +43,14 @@ type Book struct {
 	dir string
 	log *slog.Logger
 
-	mu     sync.Mutex // guards all below
-	lines  []bookLine
-	file   fs.FileInfo             // state of the file at the last read or write; nil: there was no file
-	sure   bool                    // when the file was read, its last change was more than bookTick ago; so every later change also changes its time or size
-	blocks map[report.Blocked]bool // blocked peers and contents, without the field Since
-	fault  *bookError              // why the list of blocked peers and contents can't be read; nil: no error
-	looked time.Time               // time of the last check of the file
+	mu       sync.Mutex // guards all below
+	lines    []bookLine
+	file     fs.FileInfo             // state of the file at the last read or write; nil: there was no file
+	sure     bool                    // when the file was read, its last change was more than bookTick ago; so every later change also changes its time or size
+	blocks   map[report.Blocked]bool // blocked peers and contents, without the field Since
+	petnames map[peer.ID]names.Petname
+	fault    *bookError // why the list of blocked peers and contents can't be read; nil: no error
+	looked   time.Time  // time of the last check of the file
 }
 
 type bookLine struct {
@@ -73,7 +75,7 @@ func Open(dir string, log *slog.Logger) (*Book, error) {
 
 // Read returns the entries of the book in dir, or none if there is no readable book.
 func Read(dir string) report.Trust {
-	lines, _ := readBook(filepath.Join(dir, bookName)) // after an error, there are no lines
+	lines, _ := readBook(filepath.Join(dir, bookName), nil) // after an error, there are no lines
 	return linesToTrust(lines)
 }
 
@@ -102,7 +104,7 @@ func (b *Book) reloadIfChanged() error {
 		return nil
 	}
 	was, sure := b.fault, b.looked.Sub(info.ModTime()).Abs() > bookTick
-	lines, err := readBook(b.filePath())
+	lines, err := readBook(b.filePath(), b.lines)
 	var bad *bookError
 	switch {
 	case errors.As(err, &bad):
@@ -145,13 +147,17 @@ func (b *Book) replaceEntries(lines []bookLine, file fs.FileInfo) {
 	b.file = file
 	b.sure = false
 	b.blocks = map[report.Blocked]bool{}
+	b.petnames = map[peer.ID]names.Petname{}
 	b.fault = nil
 	for i, l := range lines {
 		if l.blocksUnknown && b.fault == nil {
 			b.fault = &bookError{i + 1, l.problem}
 		}
-		if e, ok := l.entry.(report.Blocked); ok {
+		switch e := l.entry.(type) {
+		case report.Blocked:
 			b.blocks[report.Blocked{Peer: e.Peer, ID: e.ID}] = true
+		case report.Friend:
+			b.petnames[e.Peer] = e.Name
 		}
 	}
 }
@@ -198,8 +204,12 @@ func (b *Book) View() (report.Trust, error) {
 
 // Petname returns the user's name for a peer. It is empty if there is none, or if the book can't be read.
 func (b *Book) Petname(p peer.ID) names.Petname {
-	entries, _ := b.View()
-	return entries.Petname(p)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.reloadAndCheckUsable() != nil {
+		return ""
+	}
+	return b.petnames[p]
 }
 
 // DisplayName returns the name of a peer for messages: its petname, or else the alias that it gives itself, or

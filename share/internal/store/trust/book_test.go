@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -182,7 +183,25 @@ func TestTheBookIsWrittenBesideTheOldOne(t *testing.T) {
 	}
 }
 
+func TestChoicesLeaveRoomForBlocks(t *testing.T) {
+	testset.Long(t, "fills a book")
+	b := emptyBook(t)
+	ann := sharetest.ID(t, sharetest.Key(t, 8))
+	var all []any
+	for i := range bookEntriesMax {
+		all = append(all, report.Choice{Name: names.Name(fmt.Sprint("file", i)), Publisher: ann, Tier: report.TierBook, Among: 1, Since: nowInSeconds()})
+	}
+	if _, err := b.editAndSaveEntries(func(any) bool { return false }, all...); err != nil {
+		t.Fatal(err)
+	}
+
+	if err := b.Block(ann, content.ID{}); err != nil {
+		t.Errorf("Block = %v, want nil", err)
+	}
+}
+
 func TestABookIsBounded(t *testing.T) {
+	testset.Long(t, "fills a book")
 	b := emptyBook(t)
 	var all []any
 	for i := range bookEntriesMax {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -99,7 +100,7 @@ func (b *Book) removeEntries(which func(any) bool, notFound report.Sentence) err
 }
 
 // editAndSaveEntries removes the entries that the filter drop selects, appends the entries in add, and writes the book.
-// After a crash, the file has either the old or the new entries.
+// The entries in add are of one kind. After a crash, the file has either the old or the new entries.
 func (b *Book) editAndSaveEntries(drop func(entry any) bool, add ...any) (dropped int, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -120,13 +121,13 @@ func (b *Book) editAndSaveEntries(drop func(entry any) bool, add ...any) (droppe
 			lines = append(lines, bookLine{text: strings.TrimSuffix(text, "\n")})
 		}
 	}
-	entries := 0
+	entries := 0 // of the kind that is added
 	lines = slices.DeleteFunc(lines, func(l bookLine) bool {
 		if l.entry != nil && drop(l.entry) {
 			dropped++
 			return true
 		}
-		if l.entry != nil {
+		if len(add) > 0 && reflect.TypeOf(l.entry) == reflect.TypeOf(add[0]) {
 			entries++
 		}
 		return false
@@ -135,7 +136,7 @@ func (b *Book) editAndSaveEntries(drop func(entry any) bool, add ...any) (droppe
 		return 0, nil
 	}
 	if entries+len(add) > bookEntriesMax {
-		return 0, fmt.Errorf("%w: it has %d entries", report.ErrBookFull, entries)
+		return 0, fmt.Errorf("%w: it has %d entries of this kind", report.ErrBookFull, entries)
 	}
 	for _, e := range add {
 		lines = append(lines, bookLine{text: formatEntry(e), entry: e})

@@ -48,7 +48,8 @@ func (e *bookError) Error() string {
 	return fmt.Sprintf("line %d: %s", e.line, e.reason)
 }
 
-func readBook(path string) ([]bookLine, error) {
+// readBook returns known if the file still has these lines, because parsing a long book takes much longer than reading it.
+func readBook(path string, known []bookLine) ([]bookLine, error) {
 	f, err := osfile.Open(path)
 	if err != nil {
 		return nil, err
@@ -68,7 +69,23 @@ func readBook(path string) ([]bookLine, error) {
 	if _, err := f.ReadAt(data, 0); err != nil && len(data) > 0 {
 		return nil, err
 	}
+	if hasLines(string(data), known) {
+		return known, nil
+	}
 	return parseBook(data)
+}
+
+// hasLines reports whether text consists of exactly these lines. It is false for lines with problems, which may have been
+// solved by removing other lines.
+func hasLines(text string, lines []bookLine) bool {
+	for _, l := range lines {
+		line, rest, _ := strings.Cut(text, "\n")
+		if line != l.text || l.problem != "" {
+			return false
+		}
+		text = rest
+	}
+	return text == ""
 }
 
 func parseBook(data []byte) ([]bookLine, error) {
