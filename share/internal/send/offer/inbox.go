@@ -111,7 +111,7 @@ func (d *Desk) inboxRefusalReason(p peer.ID, friend bool) string {
 			continue
 		}
 		all++
-		if t.State == report.OfferWaiting {
+		if t.State == report.OfferWaiting && !friend && !d.cfg.Friend(t.From) {
 			strangers++
 			if t.From == p {
 				each++

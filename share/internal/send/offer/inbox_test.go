@@ -37,6 +37,22 @@ func TestWhatWasDeclinedDoesNotComeBack(t *testing.T) {
 	})
 }
 
+func TestOffersOfContactsLeaveRoomForStrangers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := nodetest.New(t, 3)
+		ann := nodes[0].ID()
+		bob := openDesk(t, nodes[1])
+		bob.cfg.Friend = func(p peer.ID) bool { return p == ann }
+		defer nodetest.Run(t, nodes)()
+		for range inboxMax {
+			bob.store.Inbox = append(bob.store.Inbox, &inboxOffer{Offer: report.Offer{From: ann, State: report.OfferWaiting}})
+		}
+		if reason := bob.inboxRefusalReason(nodes[2].ID(), false); reason != "" {
+			t.Errorf("the first offer of a stranger is refused: %s", reason)
+		}
+	})
+}
+
 func TestNobodyOffersWithTheIDOfAnother(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := nodetest.New(t, 3)

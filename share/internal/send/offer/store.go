@@ -19,7 +19,6 @@ import (
 const (
 	bookName    = "offers.json"
 	bookVersion = 1
-	bookMax     = 64 << 20 // maximum size of the file in bytes
 	// endedMax is how many ended offers are stored in each list.
 	endedMax = 32
 )
@@ -61,7 +60,7 @@ type inboxOffer struct {
 func openOfferStore(dir string) (b *offerStore, damaged string, err error) {
 	b = &offerStore{V: bookVersion}
 	path := filepath.Join(dir, bookName)
-	info, err := os.Stat(path)
+	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return b, "", nil
 	}
@@ -69,11 +68,8 @@ func openOfferStore(dir string) (b *offerStore, damaged string, err error) {
 		return nil, "", err
 	}
 	var read offerStore
-	if info.Size() > bookMax {
-		err = fmt.Errorf("it has %d bytes", info.Size())
-	} else if data, readErr := os.ReadFile(path); readErr != nil {
-		return nil, "", readErr
-	} else if err = json.Unmarshal(data, &read); err == nil && read.V != bookVersion {
+	err = json.Unmarshal(data, &read)
+	if err == nil && read.V != bookVersion {
 		err = fmt.Errorf("it has version %d, and this program knows %d", read.V, bookVersion)
 	}
 	if err == nil {
