@@ -44,7 +44,7 @@ func addNotSharedHint(ctx context.Context, use *connect.Session, what string, er
 	spelled := map[string]string{}
 	elsewhere := ""
 	for l, listErr := range use.Shares(ctx) {
-		if listErr != nil || len(spelled) == sharesSearchedMax {
+		if listErr != nil {
 			return err
 		}
 		abs, pathErr := filepath.Abs(what)
@@ -65,6 +65,3 @@ func addNotSharedHint(ctx context.Context, use *connect.Session, what string, er
 	}
 	return console.WithHint(err, "did you mean "+fault.QuoteForShell(spelled[near[0]])+"?", fault.NotFound)
 }
-
-// sharesSearchedMax is the maximum number of shares that are searched for a similar name.
-const sharesSearchedMax = 10_000

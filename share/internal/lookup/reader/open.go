@@ -249,7 +249,7 @@ func (op *Opener) resolveName(ctx context.Context, w names.What, o lookOptions) 
 	sources := op.Engine.NewSourceSet(m, fetch.SourceOptions{})
 	q := op.Resolver.NewRequest(w, resolve.Options{
 		FindOptions: resolve.FindOptions{Peers: o.Peers, From: o.From, Any: o.Any, AcceptChange: o.AcceptChange},
-		Strict:      o.Strict, Pick: o.Pick,
+		Strict:      o.Strict, Pick: o.Pick, PrefersOwn: o.Pick.IsZero(),
 	}, sources)
 	defer func() {
 		cancel()

@@ -16,7 +16,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
-	"golang.org/x/sync/errgroup"
 )
 
 // inquiry is the result of asking a known publisher.
@@ -26,17 +25,15 @@ type inquiry struct {
 }
 
 // askKnownPublishers asks the known publishers, and looks for their records of the name in the DHTs, until all have
-// answered or ctx ends.
+// answered or ctx ends. It asks all at once, because in a queue, those that are offline would use up the time of the others.
 func (s *search) askKnownPublishers(ctx context.Context) {
-	var g errgroup.Group
-	g.SetLimit(manifest.AskParallel)
+	var g sync.WaitGroup
 	for _, p := range s.known {
-		g.Go(func() error {
+		g.Go(func() {
 			q := s.askPublisher(ctx, p)
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			s.inquiries[p] = q
-			return nil
 		})
 	}
 	g.Wait()

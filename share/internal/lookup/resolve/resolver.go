@@ -78,6 +78,8 @@ type Options struct {
 	Pick       content.ID
 	Mirrors    []string
 	AnyMirrors bool
+	// PrefersOwn is for reading without a download. If this peer publishes the name itself, no contact or stranger is waited for.
+	PrefersOwn bool
 }
 
 // Request resolves one name, link or content ID. It is not safe for concurrent use.

@@ -129,14 +129,9 @@ func (s *search) startSearchDeadlines(ctx context.Context) (strangers context.Co
 	}
 }
 
-// askAllSources asks this peer's catalog, the peers that the request names, the local network and the DHTs,
+// askAllSources asks the peers that the request names, the local network and the DHTs,
 // until all have answered or ctx ends.
-func (s *search) askAllSources(ctx context.Context) error {
-	s.trail.Note(report.SourceNameKey, s.addKey)
-	if err := s.searchOwnShares(); err != nil {
-		return err
-	}
-
+func (s *search) askAllSources(ctx context.Context) {
 	var late sync.WaitGroup
 	defer late.Wait()
 	askAll := func() { s.askTwiceIfNeeded(ctx) }
@@ -150,7 +145,6 @@ func (s *search) askAllSources(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.absent = absent
-	return nil
 }
 
 func (s *search) addKey(e *report.Tried) { e.Key = s.name.Key().HexString() }

@@ -66,11 +66,11 @@ type tierSearch struct {
 	tasks     sync.WaitGroup
 	groups    chan struct{} // closed when the fields indexed and groupErr are set
 	known     chan struct{} // closed when the known publishers have been asked
-	strangers chan struct{} // closed when strangerErr is set
+	strangers chan struct{} // closed when the other peers have been asked
 	indexed   []Candidate
 	groupErr  error
 
-	strangerErr error
+	strangerErr error // why this peer's catalog can't be read; no other peers are asked then
 }
 
 // Search asks all sources at the same time which contents w may refer to, and returns the contents from the
@@ -170,6 +170,9 @@ func (s *tierSearch) startQueryingSources(ctx context.Context, limit time.Durati
 	ctx, s.stop = context.WithCancel(ctx)
 	bounded, free := patience.WithTimeout(ctx, limit)
 	windows, freeWindows := s.search.startSearchDeadlines(bounded)
+	s.search.trail.Note(report.SourceNameKey, s.search.addKey)
+	s.strangerErr = s.search.searchOwnShares() // first, because an own share may decide before any other source answers
+
 	s.tasks.Go(func() {
 		defer close(s.known)
 		s.search.askKnownPublishers(bounded)
@@ -177,7 +180,9 @@ func (s *tierSearch) startQueryingSources(ctx context.Context, limit time.Durati
 	s.tasks.Go(func() {
 		defer freeWindows()
 		defer close(s.strangers)
-		s.strangerErr = s.search.askAllSources(windows)
+		if s.strangerErr == nil {
+			s.search.askAllSources(windows)
+		}
 	})
 	s.tasks.Go(func() {
 		defer close(s.groups)
@@ -273,6 +278,9 @@ func (s *tierSearch) lastDownloadedFrom(p peer.ID) (*Candidate, error) {
 // resolveBareName resolves a name without a publisher or group. The most trusted source that knows the name
 // decides.
 func (s *tierSearch) resolveBareName(ctx context.Context, f *Outcome, choice report.Choice, chosen bool) error {
+	if s.findOwnShare(f) {
+		return nil
+	}
 	if !chosen && s.findAcceptedOffer(f) {
 		return nil
 	}
@@ -338,6 +346,24 @@ func (s *tierSearch) resolveBareName(ctx context.Context, f *Outcome, choice rep
 		return s.leaveToUser(f, missing)
 	}
 	return s.fallBackToDownloadedVersions(f)
+}
+
+// findOwnShare reports whether a share that this peer has published decides; see Options.PrefersOwn. A pin still comes first.
+func (s *tierSearch) findOwnShare(f *Outcome) bool {
+	if !s.options.PrefersOwn {
+		return false
+	}
+	own := s.search.buildCandidates(func(p peer.ID) bool { return p == s.resolver.Node.ID() }, report.TierBook)
+	if len(own) == 0 {
+		return false
+	}
+
+	<-s.groups
+	f.Candidates = own
+	if len(s.indexed) > 0 {
+		f.Candidates = s.indexed
+	}
+	return true
 }
 
 func anyPublisher(peer.ID) bool { return true }

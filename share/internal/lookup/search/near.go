@@ -23,7 +23,7 @@ import (
 // whether or not an index names that peer. These requests are not part of the budget.
 
 const (
-	// nearMax is how many neighbors, and how many contacts, one search asks without a hint that they have a match.
+	// nearMax is how many neighbors one search asks outside its budget. Contacts are all asked, and do not count.
 	nearMax = 64
 	// listedMax is how many shares of a peer that can't scan are compared here, newest first.
 	listedMax = 500
@@ -45,29 +45,30 @@ const (
 // askAllNeighbors asks each neighbor that is heard before s.listening ends, in a goroutine of g.
 func (s *search) askAllNeighbors(ctx context.Context, g *sync.WaitGroup) {
 	s.searcher.Node.Greet()
-	asked := 0
 	for all := range s.searcher.Node.WatchNeighbors(s.listening) {
 		for _, n := range all {
-			switch {
-			case s.searcher.Book.Blocked(n.ID, content.ID{}):
-			case asked == nearMax:
-				s.recordMissed(n.ID, gapNotAsked)
-			case s.markAsked(n.ID):
-				asked++
-				g.Go(func() { s.askNear(ctx, peer.AddrInfo{ID: n.ID, Addrs: n.Addrs}, whereLAN) })
+			if s.markAsked(n.ID) {
+				s.askNeighborOutsideBudget(ctx, peer.AddrInfo{ID: n.ID, Addrs: n.Addrs}, g)
 			}
 		}
 	}
 }
 
+// askNeighborOutsideBudget asks p in a goroutine of g. The caller has marked p as asked.
+func (s *search) askNeighborOutsideBudget(ctx context.Context, p peer.AddrInfo, g *sync.WaitGroup) {
+	switch {
+	case s.searcher.Book.Blocked(p.ID, content.ID{}):
+	case s.trust.Petname(p.ID) == "" && s.nearStrangers.Add(1) > nearMax:
+		s.recordGap(p.ID, gapNotAsked)
+	default:
+		g.Go(func() { s.askNear(ctx, p, whereLAN) })
+	}
+}
+
 // askContacts asks each contact that can be reached, in a goroutine of g.
 func (s *search) askContacts(ctx context.Context, g *sync.WaitGroup) {
-	for i, contact := range s.trust.Friends {
-		switch {
-		case s.searcher.Book.Blocked(contact.Peer, content.ID{}):
-		case i >= nearMax:
-			s.recordMissed(contact.Peer, gapNotAsked)
-		default:
+	for _, contact := range s.trust.Friends {
+		if !s.searcher.Book.Blocked(contact.Peer, content.ID{}) {
 			g.Go(func() { s.askContact(ctx, peer.AddrInfo{ID: contact.Peer}) })
 		}
 	}
@@ -236,7 +237,7 @@ func (s *search) rankedEntries() []report.Hit {
 	})
 }
 
-// recordGap records what a peer that has answered did not search.
+// recordGap records what a peer did not search, after it was marked as asked.
 func (s *search) recordGap(p peer.ID, why gap) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

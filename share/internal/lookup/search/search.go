@@ -87,8 +87,9 @@ type search struct {
 	listening  context.Context // ends when the search no longer waits for further neighbors
 	firstOnLAN func()          // called when the first neighbor has a match
 
-	neighbors    atomic.Int32 // number of neighbors that have a word of the query
-	nearMessages atomic.Int32 // number of queries that the budget does not count; see near.go
+	neighbors     atomic.Int32 // number of neighbors that have a word of the query
+	nearStrangers atomic.Int32 // number of neighbors that count for nearMax
+	nearMessages  atomic.Int32 // number of queries that the budget does not count; see near.go
 
 	mu        sync.Mutex // guards the fields below; held while options.Found is called
 	hits      map[content.ID]*hit

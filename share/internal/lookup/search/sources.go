@@ -21,7 +21,7 @@ import (
 // A search reads this peer's own shares first. Then it asks the other sources at the same time: the peers that the
 // user has named, contacts (near.go), groups (pins.go), the local network, and the DHTs (dht.go).
 
-// lanSeekMax is how many neighbors one search asks.
+// lanSeekMax is how many neighbors one search asks within its budget.
 const lanSeekMax = 16
 
 // searchOwnShares records this peer's matching shares, and the matching entries of its directories.
@@ -172,7 +172,7 @@ func (s *search) askNeighbor(ctx context.Context, p peer.AddrInfo, g *sync.WaitG
 
 	count := s.neighbors.Add(1)
 	if count > lanSeekMax || !s.budget.reservePeerQuery() {
-		s.countSkippedPeer()
+		s.askNeighborOutsideBudget(ctx, p, g)
 		return
 	}
 

@@ -2,6 +2,7 @@ package words
 
 import (
 	"context"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -17,10 +18,11 @@ import (
 )
 
 const (
-	listenTime   = time.Second     // neighbors answer a greeting within this time
-	listMax      = 3 * time.Second // how long a peer may take to list its shares
-	listParallel = 16              // peers that are asked at the same time
-	listedMax    = 500             // shares that are read from one peer, newest first; also limits the matches on this peer
+	listenTime   = time.Second      // neighbors answer a greeting within this time
+	listMax      = 3 * time.Second  // how long a peer may take to list its newest shares
+	wholeListMax = 15 * time.Second // how long it may take to list all of them
+	listParallel = 16               // peers that are asked at the same time
+	newestMax    = 500              // shares that are read from one peer at first; most words mean one of these
 )
 
 // A listedShare is a row of a list that a user may have seen.
@@ -37,7 +39,7 @@ type listedShare struct {
 // because the search that follows reports them.
 func (in *Interpreter) findHere(ctx context.Context, matches func(listedShare) bool) (found []listedShare) {
 	add := func(s listedShare) {
-		if len(found) < listedMax && matches(s) {
+		if matches(s) {
 			found = append(found, s)
 		}
 	}
@@ -62,39 +64,66 @@ func (in *Interpreter) findHere(ctx context.Context, matches func(listedShare) b
 	return found
 }
 
-// listOthers returns the newest shares of the peers in the request and of the neighbors. The caller must not change the result.
-func (q *inquiry) listOthers(ctx context.Context) []listedShare {
-	if !q.hasAsked {
-		q.listed = q.fetchLists(ctx, slices.Concat(q.options.Peers, q.awaitNeighbors(ctx)))
-		q.hasAsked = true
-	}
-	return q.listed
+// shareLists has the beginnings of the lists of some peers.
+type shareLists struct {
+	shares []listedShare   // in the order of the peers, newest first
+	longer []peer.AddrInfo // the peers that have older shares
 }
 
-// fetchLists returns the newest shares of the peers that answer in time, in the order of the peers.
-func (in *Interpreter) fetchLists(ctx context.Context, peers []peer.AddrInfo) []listedShare {
-	ctx, cancel := patience.WithTimeout(ctx, listMax)
+// listOthers returns the newest shares of the peers in the request and of the neighbors.
+func (q *inquiry) listOthers(ctx context.Context) *shareLists {
+	if q.lists == nil {
+		q.lists = q.fetchNewest(ctx, slices.Concat(q.options.Peers, q.awaitNeighbors(ctx)))
+	}
+	return q.lists
+}
+
+// findInLists returns the matching shares. If the beginnings of the lists have none, it adds the whole lists to them.
+func (in *Interpreter) findInLists(ctx context.Context, lists *shareLists, matches func(listedShare) bool) []listedShare {
+	if !slices.ContainsFunc(lists.shares, matches) {
+		whole := in.fetchLists(ctx, lists.longer, math.MaxInt, wholeListMax)
+		*lists = shareLists{shares: append(lists.shares, whole.shares...)}
+	}
+	return slices.DeleteFunc(slices.Clone(lists.shares), func(s listedShare) bool { return !matches(s) })
+}
+
+func (in *Interpreter) fetchNewest(ctx context.Context, peers []peer.AddrInfo) *shareLists {
+	return in.fetchLists(ctx, peers, newestMax, listMax)
+}
+
+// fetchLists returns up to limit shares of each peer that answers in time.
+func (in *Interpreter) fetchLists(ctx context.Context, peers []peer.AddrInfo, limit int, timeout time.Duration) *shareLists {
+	ctx, cancel := patience.WithTimeout(ctx, timeout)
 	defer cancel()
-	lists := make([][]listedShare, len(peers))
+
+	peers = slices.Clone(peers)
+	answers := make([]report.Shared, len(peers))
 	var g errgroup.Group
 	g.SetLimit(listParallel)
-	for i, p := range peers {
+	for i := range peers {
 		g.Go(func() (err error) {
-			if p.ID == "" {
-				p, err = in.Node.Learn(ctx, p)
+			if peers[i].ID == "" {
+				peers[i], err = in.Node.Learn(ctx, peers[i])
 				if err != nil {
 					return err
 				}
 			}
-			shared, err := in.Searcher.SharesOf(ctx, p, listedMax)
-			for _, s := range shared.First {
-				lists[i] = append(lists[i], listedShare{Name: s.Name, ID: s.ID, Kind: s.Kind, Publisher: s.Publisher, Holder: p.ID})
-			}
+			answers[i], err = in.Searcher.SharesOf(ctx, peers[i], limit)
 			return err
 		})
 	}
 	g.Wait() // ignore the error, because the search that follows reports peers that do not answer
-	return slices.Concat(lists...)
+
+	lists := &shareLists{}
+	for i, p := range peers {
+		for _, s := range answers[i].First {
+			lists.shares = append(lists.shares, listedShare{Name: s.Name, ID: s.ID, Kind: s.Kind, Publisher: s.Publisher, Holder: p.ID})
+		}
+		if answers[i].More {
+			lists.longer = append(lists.longer, p)
+		}
+	}
+	return lists
 }
 
 // listening records since when a peer hears its neighbors.

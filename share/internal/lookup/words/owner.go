@@ -70,7 +70,8 @@ func (q *inquiry) interpretOnDevice(ctx context.Context, m report.Meaning, alias
 		return m, nil
 	}
 	doubt := report.Sentencef(`unverified name: any device can call itself "%s"; this one is %s`, names.Escape(alias), device)
-	listed := slices.DeleteFunc(q.fetchLists(ctx, []peer.AddrInfo{{ID: device}}), func(s listedShare) bool { return s.Name.Lookup() != m.What.Name.Lookup() })
+	hasName := func(s listedShare) bool { return s.Name.Lookup() == m.What.Name.Lookup() }
+	listed := q.findInLists(ctx, q.fetchNewest(ctx, []peer.AddrInfo{{ID: device}}), hasName)
 	if len(listed) > 0 && !slices.ContainsFunc(listed, func(s listedShare) bool { return s.Publisher == device }) {
 		m.What.Publisher = listed[0].Publisher
 		doubt = report.Sentencef("%s, which has the file from %s", doubt, trust.Mention(m.What.Publisher))
@@ -91,7 +92,7 @@ func (q *inquiry) interpretFolder(ctx context.Context, parts []string) (report.M
 		return report.Meaning{}, err
 	}
 	m, err := q.interpretName(ctx, report.Meaning{What: folder, Inside: names.Path(path.Join(parts[1:]...))})
-	if err != nil || m.Doubt != "" {
+	if err != nil || m.Doubt != "" || q.hasOwnName(parts[0]) {
 		return m, err
 	}
 	_, err = q.Resolver.Find(ctx, folder, resolve.FindOptions{Peers: q.options.Peers, Any: true})

@@ -93,5 +93,5 @@ func (in *Interpreter) isKeyInHex(word string) bool {
 // isNameKnown reports whether this peer, one of its groups or a list of another peer has a matching name.
 func (q *inquiry) isNameKnown(ctx context.Context, matches func(names.Name) bool) bool {
 	isMatch := func(s listedShare) bool { return matches(s.Name) }
-	return len(q.findHere(ctx, isMatch)) > 0 || slices.ContainsFunc(q.listOthers(ctx), isMatch)
+	return len(q.findHere(ctx, isMatch)) > 0 || len(q.findInLists(ctx, q.listOthers(ctx), isMatch)) > 0
 }

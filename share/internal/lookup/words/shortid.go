@@ -15,6 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/lookup/reader"
 	"github.com/p2pshare/p2pshare/share/internal/lookup/resolve"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -22,7 +23,7 @@ import (
 )
 
 const (
-	foldersMax     = 100             // directories in which a short ID is looked for
+	foldersMax     = 100             // directories of other peers that are read although the user has not seen their files
 	foldersTimeMax = 5 * time.Second // for reading their listings
 )
 
@@ -43,8 +44,16 @@ func (q *inquiry) interpretShortID(ctx context.Context, m report.Meaning) (repor
 	prefix := strings.ToLower(string(m.What.Name))
 	hasName := func(s listedShare) bool { return s.Name.Lookup() == prefix }
 	fits := func(s listedShare) bool { return hasName(s) || strings.HasPrefix(s.ID.Hex(), prefix) }
+	lists := q.listOthers(ctx)
+	found := q.findHere(ctx, fits)
+	if len(found) == 0 {
+		found = q.findInLists(ctx, lists, fits)
+	} else {
+		found = slices.Concat(lists.shares, found)
+	}
+
 	var matches []idMatch
-	for _, s := range slices.Concat(q.listOthers(ctx), q.findHere(ctx, fits)) {
+	for _, s := range found {
 		if hasName(s) {
 			return m, nil
 		}
@@ -63,7 +72,7 @@ func (q *inquiry) interpretShortID(ctx context.Context, m report.Meaning) (repor
 			resolve.ErrAmbiguous, prefix, matches[0].id, matches[0], matches[i].id, matches[i])
 	}
 	m, err := q.describeMatches(matches, prefix, m.Inside)
-	m.HasLostName = hasLostName(matches[0].share, q.listOthers(ctx))
+	m.HasLostName = hasLostName(matches[0].share, lists.shares)
 	return m, err
 }
 
@@ -123,26 +132,38 @@ func (s listedShare) what() names.What {
 
 // findInFolders returns the files with a short ID in the known directories. It looks in those first that the user has listed.
 func (q *inquiry) findInFolders(ctx context.Context, prefix string) []idMatch {
-	isFolder := func(s listedShare) bool { return s.Kind == names.KindDir }
-	if matches := q.readFolders(ctx, q.shown.list(), prefix); len(matches) > 0 {
+	if matches := q.readFolders(ctx, listFolders(q.shown.list()), prefix); len(matches) > 0 {
 		return matches
 	}
-	return q.readFolders(ctx, slices.Concat(q.listOthers(ctx), q.findHere(ctx, isFolder)), prefix)
+
+	_, owners, _ := q.Catalog.FilesByShortID(prefix) // none after an error
+	here := q.findHere(ctx, func(s listedShare) bool {
+		return s.Group != "" || slices.ContainsFunc(owners, func(r catalog.Record) bool { return r.ID == s.ID })
+	})
+	others := listFolders(q.listOthers(ctx).shares)
+	return q.readFolders(ctx, listFolders(slices.Concat(others[:min(len(others), foldersMax)], here)), prefix)
 }
 
-// readFolders returns the files with a short ID in the directories among the shares.
-func (q *inquiry) readFolders(ctx context.Context, shares []listedShare, prefix string) []idMatch {
+// listFolders returns each directory among the shares once.
+func listFolders(shares []listedShare) (folders []listedShare) {
+	isListed := map[content.ID]bool{}
+	for _, s := range shares {
+		if s.Kind == names.KindDir && !isListed[s.ID] {
+			isListed[s.ID] = true
+			folders = append(folders, s)
+		}
+	}
+	return folders
+}
+
+// readFolders returns the files with a short ID in the directories.
+func (q *inquiry) readFolders(ctx context.Context, folders []listedShare, prefix string) []idMatch {
 	ctx, cancel := patience.WithTimeout(fetch.WithoutSearchDeadline(ctx), foldersTimeMax)
 	defer cancel()
-	found := make([][]idMatch, len(shares))
-	isRead := map[content.ID]bool{}
+	found := make([][]idMatch, len(folders))
 	var g errgroup.Group
 	g.SetLimit(listParallel)
-	for i, folder := range shares {
-		if folder.Kind != names.KindDir || isRead[folder.ID] || len(isRead) == foldersMax {
-			continue
-		}
-		isRead[folder.ID] = true
+	for i, folder := range folders {
 		g.Go(func() error {
 			found[i] = q.readFolder(ctx, folder, prefix)
 			return nil

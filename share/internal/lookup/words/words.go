@@ -103,12 +103,11 @@ func (in *Interpreter) Interpret(ctx context.Context, text string, o Options) (r
 	return q.interpretName(ctx, m)
 }
 
-// An inquiry is one call of Interpret. It asks other peers for their lists at most once. It is not safe for concurrent use.
+// An inquiry is one call of Interpret. It asks other peers for their newest shares at most once. It is not safe for concurrent use.
 type inquiry struct {
 	*Interpreter
-	options  Options
-	listed   []listedShare
-	hasAsked bool
+	options Options
+	lists   *shareLists // nil: they were not asked yet
 }
 
 // interpretName decides about a name whose owner, if it has one, is certain.
