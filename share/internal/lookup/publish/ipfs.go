@@ -73,8 +73,8 @@ func (pb *Publisher) unneededPublisherNameKey(k Keys) ([]multihash.Multihash, er
 	if k.publisher == "" || !pb.Node.HasIPFS() {
 		return nil, nil
 	}
-	same, err := pb.Catalog.ByName(k.name.Digest())
-	if err != nil || slices.ContainsFunc(same, func(r catalog.Record) bool { return publicManifestPublisher(pb.asAnnounced(r)) == k.publisher }) {
+	needsKey := func(r catalog.Record) bool { return publicManifestPublisher(pb.asAnnounced(r)) == k.publisher }
+	if _, isNeeded, err := pb.Catalog.FindByName(k.name.Digest(), needsKey); isNeeded || err != nil {
 		return nil, err
 	}
 	return []multihash.Multihash{manifest.NameRecordKey(k.publisher, k.name)}, nil

@@ -44,8 +44,9 @@ type Publisher struct {
 	Config
 	// signing has a lock for each name. The lock is held from reading the name's last sequence number until
 	// the next number is recorded, so that the numbers always increase.
-	signing  *nameTurns
-	revision atomic.Int64 // see Publisher.Revision
+	signing    *nameTurns
+	highestSeq sync.Map     // name digest → int64; see findHighestSeq
+	revision   atomic.Int64 // see Publisher.Revision
 
 	later            shareQueue    // shares that Run must announce; at most laterMax
 	toProvide        shareQueue    // shares whose keys Run must pass to package node for regular announcement

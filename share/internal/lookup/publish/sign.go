@@ -71,17 +71,42 @@ func (pb *Publisher) signWithNextSeq(r *catalog.Record) error {
 	outrank(r.Seq)
 	outrank(withdrawal.Seq)
 
-	same, err := pb.Catalog.ByName(r.Name.Digest())
+	highest, err := pb.findHighestSeq(r.Name.Digest(), now)
 	if err != nil {
 		return err
 	}
+	outrank(highest)
+
+	return pb.signManifest(r, previous)
+}
+
+// manyNamesakes is the number of shares with one name from which their highest sequence number is cached. Otherwise adding
+// them would take quadratic time.
+const manyNamesakes = 64
+
+// findHighestSeq returns a sequence number that peers accept, and that none of the user's shares with this name exceeds.
+func (pb *Publisher) findHighestSeq(name [32]byte, now time.Time) (highest int64, _ error) {
+	if cached, ok := pb.highestSeq.Load(name); ok && isAcceptedSeq(cached.(int64), now) {
+		return cached.(int64), nil
+	}
+	pb.highestSeq.Delete(name)
+
+	same, err := pb.Catalog.ByName(name)
+	isComplete := true
 	for _, s := range same {
-		if s.Own {
-			outrank(s.Seq)
+		switch {
+		case !s.Own:
+		case isAcceptedSeq(s.Seq, now):
+			highest = max(highest, s.Seq)
+		default:
+			isComplete = false // it may be accepted later
 		}
 	}
 
-	return pb.signManifest(r, previous)
+	if len(same) >= manyNamesakes && isComplete {
+		pb.highestSeq.Store(name, highest)
+	}
+	return highest, err
 }
 
 // signManifest signs a manifest for r whose sequence number is higher than previous, and stores it in r.
@@ -97,6 +122,10 @@ func (pb *Publisher) signManifest(r *catalog.Record, previous int64) error {
 	e, err := manifest.Sign(m, pb.Node.Key())
 	if err != nil {
 		return fmt.Errorf("sign manifest of %q: %w", r.Name, err)
+	}
+
+	if cached, ok := pb.highestSeq.Load(r.Name.Digest()); ok {
+		pb.highestSeq.Store(r.Name.Digest(), max(cached.(int64), m.Seq))
 	}
 
 	r.Envelope = &e

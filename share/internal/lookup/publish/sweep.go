@@ -149,11 +149,7 @@ func (pb *Publisher) mustAnnounceContent(id content.ID) (bool, error) {
 		return stored, err
 	}
 
-	_, shares, err := pb.Catalog.Files(id)
-	if err != nil {
-		return false, err
-	}
-	return slices.ContainsFunc(shares, pb.isSwept), nil
+	return pb.Catalog.HasShareWith(id, pb.isSwept)
 }
 
 func (pb *Publisher) mustAnnounceWordOrName(digest [32]byte) (bool, error) {
@@ -161,12 +157,8 @@ func (pb *Publisher) mustAnnounceWordOrName(digest [32]byte) (bool, error) {
 		return needed, err
 	}
 
-	shares, err := pb.Catalog.ByName(digest)
-	if err != nil {
-		return false, err
-	}
-	shares = slices.DeleteFunc(shares, func(r catalog.Record) bool { return r.Scope.ByID })
-	return slices.ContainsFunc(shares, pb.isSwept), nil
+	_, isNeeded, err := pb.Catalog.FindByName(digest, func(r catalog.Record) bool { return !r.Scope.ByID && pb.isSwept(r) })
+	return isNeeded, err
 }
 
 // resetAnnouncedKeys makes package node regularly announce the keys of the catalog, and no others. Keys that

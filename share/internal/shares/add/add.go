@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 	"unicode/utf8"
@@ -215,7 +216,7 @@ type addJob struct {
 	// known has the records of path that were read just before a run that only compares. Otherwise it is nil.
 	known      *catalog.PathRecords
 	others     otherRecords
-	equalFiles equalFiles
+	equalFiles sync.Map // content.ID → filesByInode; see listRecordsOfFile
 	// reading limits the files that concurrent jobs read, by their total size; nil: no limit.
 	reading *semaphore.Weighted
 

@@ -17,16 +17,16 @@ func (ad *Adder) FindNameHolder(path string, o Options) (holder report.Share, fo
 	if err != nil || ad.Access.IsPrivate(o.Scope) {
 		return holder, false
 	}
-	namesakes, _ := ad.Catalog.ByName(name.Digest()) // adding fails as well if the catalog can't be read
-	newest := slices.IndexFunc(namesakes, func(r catalog.Record) bool {
+	// The error is ignored, because adding fails as well if the catalog can't be read.
+	newest, ok, _ := ad.Catalog.FindByName(name.Digest(), func(r catalog.Record) bool {
 		isServed := r.HeldBack == o.HeldBack && !r.Term.HasExpired(time.Now())
 		isForOthers := r.Own && !r.Kept
 		return isServed && isForOthers && haveCommonPeople(r.Scope, o.Scope)
 	})
-	if newest < 0 {
+	if !ok {
 		return holder, false
 	}
-	holder = namesakes[newest].Share
+	holder = newest.Share
 	return holder, holder.Path != o.MovedFrom && holder.Path != path && holder.Path != ad.Catalog.SpellPath(path)
 }
 

@@ -22,7 +22,7 @@ func (a *addJob) findFileRestriction(path string, now disk.Identity, id content.
 		return nil, nil
 	}
 
-	files, err := a.equalFiles.listSameFile(ad.Catalog, id, now)
+	files, err := a.listRecordsOfFile(id, now)
 	if err != nil {
 		return nil, err
 	}
@@ -88,31 +88,29 @@ func (a *addJob) findSavedDownload(path string, id content.ID) (*catalog.Restric
 	return nil, nil
 }
 
-// equalFilesMin is the number of files with one content from which a job reads their records only once.
+// equalFilesMin is the number of files with one content from which the job of a directory reads their records only once.
+// Otherwise a directory of equal files would take quadratic time.
 const equalFilesMin = 64
 
-// equalFiles caches the records of the contents that many files have. Otherwise a directory of equal files would take
-// quadratic time.
-type equalFiles struct {
-	byID sync.Map // content.ID → map[uint64][]catalog.File, by the numbers of the inodes
-}
+// filesByInode has the records of the files with one content, by the numbers of their inodes.
+type filesByInode map[uint64][]catalog.File
 
-// listSameFile returns the records that the file with this identity and content has under any path.
-func (e *equalFiles) listSameFile(c *catalog.Catalog, id content.ID, file disk.Identity) ([]catalog.File, error) {
+// listRecordsOfFile returns the records that the file with this content and identity has under any path.
+func (a *addJob) listRecordsOfFile(id content.ID, file disk.Identity) ([]catalog.File, error) {
 	isOther := func(f catalog.File) bool { return !f.Identity.SameFile(file) }
-	if byInode, isCached := e.byID.Load(id); isCached {
-		return slices.DeleteFunc(slices.Clone(byInode.(map[uint64][]catalog.File)[file.Ino]), isOther), nil
+	if cached, ok := a.equalFiles.Load(id); ok {
+		return slices.DeleteFunc(slices.Clone(cached.(filesByInode)[file.Ino]), isOther), nil
 	}
 
-	all, err := c.AllFiles(id)
-	if len(all) >= equalFilesMin {
-		byInode := map[uint64][]catalog.File{}
+	all, err := a.adder.Catalog.AllFiles(id)
+	if a.isDir && len(all) >= equalFilesMin {
+		byInode := filesByInode{}
 		for _, f := range all {
 			if f.Identity.Ino != 0 {
 				byInode[f.Identity.Ino] = append(byInode[f.Identity.Ino], f)
 			}
 		}
-		e.byID.Store(id, byInode)
+		a.equalFiles.Store(id, byInode)
 	}
 	return slices.DeleteFunc(all, isOther), err
 }

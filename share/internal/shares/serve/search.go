@@ -113,8 +113,8 @@ func (s *Server) writeSearchResults(w io.Writer, named []catalog.Record, dirs []
 
 // hasNamesake reports whether a request for the name of r would also give the asker another share.
 func (s *Server) hasNamesake(r catalog.Record, from access.Asker) (bool, error) {
-	all, err := s.Catalog.ByName(r.Name.Digest())
-	return slices.ContainsFunc(all, func(other catalog.Record) bool { return other.ID != r.ID && from.Allows(other) }), err
+	_, ok, err := s.Catalog.FindByName(r.Name.Digest(), func(other catalog.Record) bool { return other.ID != r.ID && from.Allows(other) })
+	return ok, err
 }
 
 // fairThrottle is a throttle in whose queue each peer has at most one request, so that no peer can crowd out the others.

@@ -21,8 +21,10 @@ func (c *Catalog) Shares() iter.Seq2[Record, error] { return c.iterateMatches(ni
 
 // SharesAndPins is like Shares, but also yields the records of pins. These are all that may be announced.
 func (c *Catalog) SharesAndPins() iter.Seq2[Record, error] {
-	return c.iterateMatches(nil, false, func(r Record) bool { return isLive(r) || (r.isComplete() && r.IsForPin()) })
+	return c.iterateMatches(nil, false, isShareOrPin)
 }
+
+func isShareOrPin(r Record) bool { return isLive(r) || (r.isComplete() && r.IsForPin()) }
 
 func isLive(r Record) bool { return r.Stage == StageLive }
 
@@ -100,6 +102,20 @@ func (c *Catalog) ByName(digest [32]byte) ([]Record, error) {
 		}
 		return found, nil
 	})
+}
+
+// FindByName returns the first result of ByName that matches, and reads no older shares. matches must not write to the catalog.
+func (c *Catalog) FindByName(digest [32]byte, matches func(Record) bool) (found Record, ok bool, _ error) {
+	err := c.db.View(func(tx *bbolt.Tx) error {
+		for r, err := range iterateSharesInIndex(tx, bucketNames, digest[:]) {
+			if err != nil || matches(r) {
+				found, ok = r, err == nil
+				return err
+			}
+		}
+		return nil
+	})
+	return found, ok, err
 }
 
 // NewestOf returns the key of the newest share whose name has this digest, or 0 if there is none.

@@ -89,11 +89,47 @@ func (c *Catalog) SharesWith(id content.ID) (Holders, error) {
 	found, err := c.FilesOf([]content.ID{id})
 	h := Holders{catalog: c}
 	for i, r := range found[id].Shares {
-		if r.Stage == StageLive || r.IsForPin() {
+		if isShareOrPin(r) {
 			h.add(r, found[id].Files[i])
 		}
 	}
 	return h, err
+}
+
+// HasShareWith reports whether a result of SharesWith matches, and reads no further shares. matches must not write to the catalog.
+func (c *Catalog) HasShareWith(id content.ID, matches func(Record) bool) (bool, error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) {
+		for key := range keysOfHolders(tx, id) {
+			r, _, err := shares.getInTx(tx, key)
+			if err != nil || (isShareOrPin(r) && matches(r)) {
+				return err == nil, err
+			}
+		}
+		return false, nil
+	})
+}
+
+// keysOfHolders yields the key of each record that has a content.
+func keysOfHolders(tx *bbolt.Tx, id content.ID) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		cursor := tx.Bucket(bucketContents).Cursor()
+		for k, _ := cursor.Seek(id[:]); bytes.HasPrefix(k, id[:]); {
+			share := parseShareKeyPrefix(k[len(id):])
+			if !yield(share.Bytes()) {
+				return
+			}
+			k = skipToNextShare(cursor, id, share)
+		}
+	}
+}
+
+// skipToNextShare moves a cursor of the bucket "contents" past the files that a share has with this ID, and returns its new key.
+func skipToNextShare(contents *bbolt.Cursor, id content.ID, share Key) []byte {
+	k, _ := contents.Next() // usually enough, and cheaper than Seek
+	if bytes.HasPrefix(k, id[:]) && parseShareKeyPrefix(k[len(id):]) == share {
+		k, _ = contents.Seek(contentKey(id, share+1, ""))
+	}
+	return k
 }
 
 // Files returns the fields of the result of SharesWith.
@@ -214,11 +250,7 @@ func (s *liveShares) locateContent(id content.ID) (h Holders, _ error) {
 		if r != nil {
 			h.add(*r, f)
 		}
-
-		k, _ = s.contents.Next()
-		if bytes.HasPrefix(k, id[:]) && parseShareKeyPrefix(k[len(id):]) == f.Share { // skip its other files
-			k, _ = s.contents.Seek(contentKey(id, f.Share+1, ""))
-		}
+		k = skipToNextShare(s.contents, id, f.Share)
 	}
 	return h, nil
 }

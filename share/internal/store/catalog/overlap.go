@@ -1,11 +1,16 @@
 package catalog
 
 import (
+	"bytes"
+	"encoding/json"
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
 	"go.etcd.io/bbolt"
 )
 
@@ -132,5 +137,84 @@ func (c *Catalog) HasFilesAt(key Key, path string) (bool, error) {
 		files := tx.Bucket(bucketFiles)
 		fileKey := append(key.Bytes(), path...)
 		return files.Get(fileKey) != nil || hasKeyWithPrefix(files, append(fileKey, filepath.Separator)), nil
+	})
+}
+
+// Overlapping returns the completely added shares that have files in common with s, but another path: shares
+// with the same content ID, directories that contain s, and shares inside s. For a file, it leaves out equal files with the same scope.
+func (c *Catalog) Overlapping(s report.Share) (found []Record, err error) {
+	if s.Kind == names.KindFile {
+		return c.listOverlapsOfFile(s)
+	}
+	mine, ok, err := c.ByPath(s.Path)
+	if err != nil || !ok {
+		return nil, err
+	}
+	err = c.db.View(func(tx *bbolt.Tx) error {
+		paths, files := tx.Bucket(bucketPaths), tx.Bucket(bucketFiles)
+		has := func(key Key, path string) bool { // reports whether the share has a file at path, or below it
+			prefix := append(key.Bytes(), path...)
+			k, _ := files.Cursor().Seek(prefix)
+			return bytes.Equal(k, prefix) || bytes.HasPrefix(k, append(prefix, filepath.Separator))
+		}
+		inside := strings.TrimSuffix(s.Path, string(filepath.Separator)) + string(filepath.Separator)
+		cursor := paths.Cursor()
+		for p, k := cursor.Seek([]byte(inside)); bytes.HasPrefix(p, []byte(inside)); p, k = cursor.Next() {
+			if !has(mine.Key, string(p)) {
+				continue
+			}
+			r, ok, err := shares.getInTx(tx, k)
+			if err != nil {
+				return err
+			}
+			if ok && r.Stage == StageLive {
+				found = append(found, r)
+			}
+		}
+		for dir := filepath.Dir(s.Path); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+			if k := paths.Get([]byte(dir)); k != nil {
+				r, ok, err := shares.getInTx(tx, k)
+				if err != nil {
+					return err
+				}
+				if ok && has(r.Key, s.Path) {
+					found = append(found, r)
+				}
+			}
+		}
+		return nil
+	})
+	return found, err
+}
+
+func (c *Catalog) listOverlapsOfFile(s report.Share) ([]Record, error) {
+	if s.Size == 0 { // all empty files have the same ID
+		return nil, nil
+	}
+	scope, err := json.Marshal(s.Scope)
+	if err != nil {
+		return nil, err
+	}
+	sameScope := slices.Concat([]byte(`"scope":`), scope)
+
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (found []Record, _ error) {
+		records := tx.Bucket(bucketShares)
+		for key := range keysOfHolders(tx, s.ID) {
+			// Decoding takes far longer than this comparison, and one command may add thousands of equal files.
+			v := records.Get(key)
+			isAlike := bytes.Contains(v, []byte(`"kind":"file"`)) && bytes.Contains(v, sameScope)
+			if v == nil || isAlike {
+				continue
+			}
+
+			r, err := decodeShare(key, v)
+			if err != nil {
+				return nil, asBadRecord(err)
+			}
+			if isLive(r) && r.Path != s.Path {
+				found = append(found, r)
+			}
+		}
+		return found, nil
 	})
 }

@@ -7,8 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"path/filepath"
-	"strings"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -430,61 +428,4 @@ func loadPathRecords(tx *bbolt.Tx, path string) (PathRecords, error) {
 	name := r.Name.Digest()
 	alone := tx.Bucket(bucketRestricted) == nil && !isWithdrawn(tx, name) && newestShareNamed(tx, name) == r.Key && hasExactlyOneFile(tx, r.ID)
 	return PathRecords{Share: r, File: file.FileRecord, Alone: alone}, err
-}
-
-// Overlapping returns the completely added shares that have files in common with s, but another path: shares
-// with the same content ID, directories that contain s, and shares inside s.
-func (c *Catalog) Overlapping(s report.Share) (found []Record, err error) {
-	if s.Kind == names.KindFile {
-		alone, err := queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) { return hasExactlyOneFile(tx, s.ID), nil })
-		if alone || s.Size == 0 || err != nil { // all empty files have the same ID
-			return nil, err
-		}
-		_, all, err := c.Files(s.ID) // also the shared directories that contain the file
-		for _, r := range all {
-			if isLive(r) && r.Path != s.Path {
-				found = append(found, r)
-			}
-		}
-		return found, err
-	}
-	mine, ok, err := c.ByPath(s.Path)
-	if err != nil || !ok {
-		return nil, err
-	}
-	err = c.db.View(func(tx *bbolt.Tx) error {
-		paths, files := tx.Bucket(bucketPaths), tx.Bucket(bucketFiles)
-		has := func(key Key, path string) bool { // reports whether the share has a file at path, or below it
-			prefix := append(key.Bytes(), path...)
-			k, _ := files.Cursor().Seek(prefix)
-			return bytes.Equal(k, prefix) || bytes.HasPrefix(k, append(prefix, filepath.Separator))
-		}
-		inside := strings.TrimSuffix(s.Path, string(filepath.Separator)) + string(filepath.Separator)
-		cursor := paths.Cursor()
-		for p, k := cursor.Seek([]byte(inside)); bytes.HasPrefix(p, []byte(inside)); p, k = cursor.Next() {
-			if !has(mine.Key, string(p)) {
-				continue
-			}
-			r, ok, err := shares.getInTx(tx, k)
-			if err != nil {
-				return err
-			}
-			if ok && r.Stage == StageLive {
-				found = append(found, r)
-			}
-		}
-		for dir := filepath.Dir(s.Path); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-			if k := paths.Get([]byte(dir)); k != nil {
-				r, ok, err := shares.getInTx(tx, k)
-				if err != nil {
-					return err
-				}
-				if ok && has(r.Key, s.Path) {
-					found = append(found, r)
-				}
-			}
-		}
-		return nil
-	})
-	return found, err
 }

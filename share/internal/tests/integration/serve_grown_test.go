@@ -124,3 +124,19 @@ func TestLargePrivateDownloadRestrictsOnlyItsFiles(t *testing.T) {
 		t.Errorf("the share has %d files and leaves out %d, want Ben's own file and 10,050", s.Files, s.ProblemCount)
 	}
 }
+
+func TestNameMeansTheShareThatWasAddedLast(t *testing.T) {
+	t.Parallel()
+	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	ben, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	for i := range 70 {
+		if _, err := ann.Lib.Add(t.Context(), ann.Write(t, fmt.Sprintf("%d/report.pdf", i), fmt.Append(nil, i)), share.AddOptions{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want := ann.Add(t, filepath.Join(ann.Folder, "0", "report.pdf"), share.AddOptions{})
+
+	if got, err := ben.Get(t, "report.pdf", share.GetOptions{Peers: []peer.AddrInfo{ann.AddrInfo()}}); err != nil || got.ID != want.ID {
+		t.Errorf("got %s, %v; want %s, which was added again", got.ID, err, want.ID)
+	}
+}
