@@ -5,21 +5,48 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"os"
+	"path/filepath"
 	"runtime/debug"
 
 	"github.com/p2pshare/p2pshare/cli/fault"
 )
 
+// panicFileName is the file in the data directory that has the last panic. Most daemons have no log, and nothing reads their
+// error output.
+const panicFileName = "last-fault.txt"
+
+// panicLog is where the panics of handlers are recorded.
+type panicLog struct {
+	log  *slog.Logger
+	file string // empty: none
+}
+
 type logKey struct{}
 
-// WithLog returns a context under which Serve logs the panics of handlers to log. Its requests inherit that, and so do the
-// servers that they start.
-func WithLog(ctx context.Context, log *slog.Logger) context.Context {
-	return context.WithValue(ctx, logKey{}, log)
+// WithLog returns a context under which Serve records the panics of handlers in log, and in a file of the data directory home.
+// Its requests inherit that, and so do the servers that they start.
+func WithLog(ctx context.Context, log *slog.Logger, home string) context.Context {
+	return context.WithValue(ctx, logKey{}, panicLog{log, filepath.Join(home, panicFileName)})
+}
+
+// record returns a phrase that says where the user finds the stack.
+func (l panicLog) record(ctx context.Context, cause string, stack []byte) (where string) {
+	log := l.log
+	if log == nil || !log.Enabled(ctx, slog.LevelError) {
+		log = slog.Default() // the standard error output, as for a crash
+	}
+	// The URL is left out, because it may contain a secret.
+	log.Error("a request has failed because of a fault in p2pshare", "panic", cause, "stack", string(stack))
+
+	if l.file == "" || os.WriteFile(l.file, fmt.Appendf(nil, "panic: %s\n\n%s", cause, stack), 0o600) != nil {
+		return "the log or the error output of p2pshare"
+	}
+	return l.file
 }
 
 // catchPanics returns a handler that logs a panic of next with its stack, and then calls answer.
-func catchPanics(next http.Handler, answer func(w http.ResponseWriter, cause string)) http.HandlerFunc {
+func catchPanics(next http.Handler, answer func(w http.ResponseWriter, cause, where string)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		defer func() {
 			p := recover()
@@ -31,30 +58,21 @@ func catchPanics(next http.Handler, answer func(w http.ResponseWriter, cause str
 			}
 
 			cause := fault.OneLine(fmt.Sprint(p))
-			// The URL is left out, because it may contain a secret.
-			findPanicLog(r.Context()).Error("a request has failed because of a fault in p2pshare", "panic", cause, "stack", string(debug.Stack()))
-			answer(w, cause)
+			log, _ := r.Context().Value(logKey{}).(panicLog) // the zero value works too
+			answer(w, cause, log.record(r.Context(), cause, debug.Stack()))
 		}()
 		next.ServeHTTP(w, r)
 	}
 }
 
-// findPanicLog returns the log of WithLog. If that is turned off, a panic goes to the standard error output, as a crash does.
-func findPanicLog(ctx context.Context) *slog.Logger {
-	if log, ok := ctx.Value(logKey{}).(*slog.Logger); ok && log.Enabled(ctx, slog.LevelError) {
-		return log
-	}
-	return slog.Default()
-}
-
 // abortAnswer breaks the connection, so that the client does not take a part of a file for all of it.
-func abortAnswer(http.ResponseWriter, string) { panic(http.ErrAbortHandler) }
+func abortAnswer(_ http.ResponseWriter, _, _ string) { panic(http.ErrAbortHandler) }
 
 // answerWithFault ends the answer of an operation with an error. A broken connection would mean that this peer has stopped,
 // and the client would repeat the request.
-func answerWithFault(w http.ResponseWriter, cause string) {
+func answerWithFault(w http.ResponseWriter, cause, where string) {
 	e := fault.Errorf(fault.Failed, "the program has a fault: %s", cause).
-		WithHint("the request may be partly done; the details for a bug report are in the log or the error output of p2pshare")
+		WithHint("the request may be partly done; the details for a bug report are in %s", where)
 
 	switch w.Header().Get("Content-Type") {
 	case "":
@@ -62,6 +80,6 @@ func answerWithFault(w http.ResponseWriter, cause string) {
 	case ContentTypeLines, ContentTypeFrames:
 		(&Stream{w: w}).Send(e)
 	default:
-		abortAnswer(w, cause)
+		abortAnswer(w, cause, where)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
 
@@ -31,7 +32,7 @@ func startPanicking(t *testing.T, h http.Handler) (*Client, logLines) {
 		t.Fatal(err)
 	}
 	log := make(logLines, 10)
-	g, ctx := errgroup.WithContext(WithLog(t.Context(), slog.New(slog.NewTextHandler(log, nil))))
+	g, ctx := errgroup.WithContext(WithLog(t.Context(), slog.New(slog.NewTextHandler(log, nil)), t.TempDir()))
 	Serve(ctx, g, l, h)
 	t.Cleanup(func() { g.Wait() })
 
@@ -74,8 +75,13 @@ func TestPanicOfAnOperationIsAFault(t *testing.T) {
 
 			for _, path := range []string{"/work", ObjectPrefix + "/work"} {
 				_, err := Run[*Warning](t.Context(), c, "GET", path, nil, func(Event) {}, io.Discard)
-				if e := fault.Of(err); e == nil || e.Code != fault.Failed || e.Message != "the program has a fault: out of luck" {
-					t.Errorf("%s: %v, want a fault of the program", path, err)
+				e := fault.Of(err)
+				if e == nil || e.Code != fault.Failed || e.Message != "the program has a fault: out of luck" {
+					t.Fatalf("%s: %v, want a fault of the program", path, err)
+				}
+				_, file, _ := strings.Cut(e.Hint, " are in ")
+				if text, err := os.ReadFile(file); !bytes.Contains(text, []byte("panic_test.go")) {
+					t.Errorf("%s: the hint names %q, which has %q, %v; want the stack", path, file, text, err)
 				}
 				log.mustHaveStack(t)
 			}
