@@ -83,6 +83,27 @@ func TestGoingBackOnAnotherDeviceAdmitsNoReader(t *testing.T) {
 	}
 }
 
+// The repeated pins push the version without Bob out of the group's history of the name.
+func TestGoingBackAdmitsNoReaderAfterALongHistory(t *testing.T) {
+	testset.Long(t, "takes much processor time")
+	tellStory(t, func(w *world) {
+		desk := w.addServer("desk")
+		laptop := w.addServer("laptop")
+		bob := w.addServer("bob")
+		w.createGroup(laptop, desk, bob)
+		withBob := w.pinNight(laptop, "1", sealDocs+"--reader "+bob.id+" --reader "+desk.id)
+		w.copyPhrase(laptop, desk)
+		w.pinNight(desk, "2", sealDocs+"--reader "+laptop.id)
+		for range 9 {
+			w.expect(desk, exitDone, "pin --replace --replicas 2 "+withBob)
+			w.expect(desk, exitDone, "pin --replace --replicas 3 "+withBob)
+		}
+
+		w.pinNight(laptop, "private", sealDocs)
+		w.expect(bob, exitNotFound, "get @office/docs")
+	})
+}
+
 // A writer that is no member has no history of the name, and the version without Bob is gone.
 func TestGoingBackAdmitsNoReaderThroughAWriterOutsideTheGroup(t *testing.T) {
 	testset.Long(t, "takes much processor time")
