@@ -160,18 +160,20 @@ func (s *State) Pins(after content.ID) iter.Seq[Pin] {
 	return mapSeq(s.pins.allFrom(func(p *pin) int { return treatEqualAsLess(bytes.Compare(p.ref[:], after[:])) }), s.exportPin)
 }
 
-// PinsAt yields, sorted by ID, the pins for which a member has a replica according to the state, and the pins
-// for which here(ID) returns true. Skipping the other pins is very fast, so PinsAt can be called often. Do
-// not change s during the loop.
-func (s *State) PinsAt(member Peer, here func(*content.ID) bool) iter.Seq[Pin] {
-	return func(yield func(Pin) bool) {
-		x := s.slots.findMemberSlot(member)
-		for p := range s.pins.all() {
-			if ((x != 0 && slices.Contains(p.holderSlots(), x)) || here(p.ref)) && !yield(s.exportPin(p)) {
-				return
-			}
-		}
-	}
+// PinAt is what the state says about one member's replica of a pin.
+type PinAt struct {
+	ID         content.ID
+	Index      uint64 // as in Pin
+	HasCopy    bool   // the member is in Pin.Copies
+	IsUnproven bool   // the member is in Pin.Unproven
+}
+
+// PinsAt yields all pins, sorted by ID. It allocates nothing for them, so it can be called often. Do not change s during the loop.
+func (s *State) PinsAt(member Peer) iter.Seq[PinAt] {
+	x := s.slots.findMemberSlot(member) // 0, which no pin lists, if it has none
+	return mapSeq(s.pins.all(), func(p *pin) PinAt {
+		return PinAt{p.id(), p.index, slices.Contains(p.holderSlots(), x), slices.Contains(p.unprovenSlots(), x)}
+	})
 }
 
 // NamesOf yields the lookup forms of a content's names, in order, with their bindings. There are at most

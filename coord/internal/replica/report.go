@@ -163,7 +163,7 @@ func (d *storeDiff) listWanted(state *pinset.State) []pinRef {
 // made before old ones are deleted, and a member that was offline can provide replicas that others have lost
 // meanwhile.
 func compareWithStore(state *pinset.State, plan *pinset.Plan, self pinset.Peer, have map[content.ID]share.Held) storeDiff {
-	d := storeDiff{planned: map[content.ID]bool{}}
+	d := storeDiff{planned: make(map[content.ID]bool, len(have)), useful: make([]pinRef, 0, len(have))}
 	for id := range plan.AssignedTo(self) {
 		d.planned[id] = true
 	}
@@ -171,12 +171,14 @@ func compareWithStore(state *pinset.State, plan *pinset.Plan, self pinset.Peer, 
 		d.missing = append(d.missing, f.ID)
 	}
 	pinned := 0
-	for p := range state.PinsAt(self, func(id *content.ID) bool { _, here := have[*id]; return here }) {
+	for p := range state.PinsAt(self) {
 		x, here := have[p.ID]
 		if here {
 			pinned++
 		}
-		d.classifyPin(state, plan, self, p, x, here, slices.Contains(p.Copies, self))
+		if here || p.HasCopy {
+			d.classifyPin(state, plan, self, p, x, here)
+		}
 	}
 	if pinned < len(have) {
 		for id := range have {
@@ -190,9 +192,10 @@ func compareWithStore(state *pinset.State, plan *pinset.Plan, self pinset.Peer, 
 
 // classifyPin adds pinned content to the lists of d. The content must be stored here, or listed as stored here
 // in the group's state.
-func (d *storeDiff) classifyPin(state *pinset.State, plan *pinset.Plan, self pinset.Peer, p pinset.Pin, x share.Held, here, inState bool) {
+func (d *storeDiff) classifyPin(state *pinset.State, plan *pinset.Plan, self pinset.Peer, p pinset.PinAt, x share.Held, here bool) {
+	inState := p.HasCopy
 	intact := here && !x.Damaged
-	if here && (x.Damaged || slices.Contains(p.Unproven, self)) {
+	if here && (x.Damaged || p.IsUnproven) {
 		d.repair = append(d.repair, p.ID)
 	}
 	unneeded := !d.planned[p.ID] && MayDrop(state, plan, self, p.ID)
