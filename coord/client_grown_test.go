@@ -45,6 +45,7 @@ func TestVersionsListsMoreThanOneAnswerHas(t *testing.T) {
 }
 
 func TestPinsOfReturnsMoreThanOneAnswerHas(t *testing.T) {
+	testset.Long(t, "pins 300 long names")
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		g := w.createGroup(1)[0].ID()

@@ -94,7 +94,7 @@ func TestGoingBackAdmitsNoReaderAfterALongHistory(t *testing.T) {
 		withBob := w.pinNight(laptop, "1", sealDocs+"--reader "+bob.id+" --reader "+desk.id)
 		w.copyPhrase(laptop, desk)
 		w.pinNight(desk, "2", sealDocs+"--reader "+laptop.id)
-		for range 9 {
+		for range 18 {
 			w.expect(desk, exitDone, "pin --replace --replicas 2 "+withBob)
 			w.expect(desk, exitDone, "pin --replace --replicas 3 "+withBob)
 		}
