@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -72,7 +73,7 @@ var tested = cell{byRow: true}
 
 func instead(test func(*testing.T, *way)) cell { return cell{test: test} }
 
-// TestPromises runs all cells. In the quick set, it only checks that none is empty.
+// TestPromises runs all cells, and moves many files in each way. In the quick set, it only checks that no cell is empty.
 func TestPromises(t *testing.T) {
 	t.Parallel()
 	for i, p := range promises {
@@ -91,6 +92,12 @@ func TestPromises(t *testing.T) {
 				}
 			})
 		}
+	}
+	for _, w := range slices.Concat(ways, []*way{bySealedPin, byLeaving}) {
+		t.Run("many files/"+w.name, func(t *testing.T) {
+			t.Parallel()
+			movesManyFiles(t, w)
+		})
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 )
 
 // SmallDisk mounts a small file system for a data directory. kind is tmpfs, or ext4 on a loop device.
-func SmallDisk(t *testing.T, kind string, mebibytes int) string {
+func SmallDisk(t testing.TB, kind string, mebibytes int) string {
 	t.Helper()
 	testset.Long(t, "a disk of its own")
 	if os.Getuid() != 0 {
