@@ -31,10 +31,12 @@ var rows = []struct {
 	{"add-named", rowAddNamed},
 	{"add-scale", rowAddScale},
 	{"million-files", rowMillionFiles},
+	{"grown", rowGrown},
 	{"send-cold", rowSendCold},
 	{"get", rowGet},
 	{"get-busy-disk", rowBusyDisk},
 	{"get-sealed", rowSealed},
+	{"get-private", rowPrivateGet},
 	{"four", rowFour},
 	{"four-limited", rowFourLimited},
 	{"crowd", rowCrowd},
@@ -132,7 +134,7 @@ func BenchmarkTransfer(b *testing.B) {
 }
 
 // variants lists the rows that repeat another row or test under other conditions, only to measure the speed.
-var variants = []string{"million-files", "get-busy-disk", "get-sealed", "four-limited", "crowd", "crowd-limited", "lossy-bbr", "many-tiny", "sync-tiny", "sync-million"}
+var variants = []string{"million-files", "grown", "get-busy-disk", "get-sealed", "get-private", "four-limited", "crowd", "crowd-limited", "lossy-bbr", "many-tiny", "sync-tiny", "sync-million"}
 
 // TestTransfer runs each row of BenchmarkTransfer once with small files, the variants only with TESTS=soak. It checks
 // the results but not the times.
