@@ -339,6 +339,17 @@ func (a *actor) try(line string, more ...string) answer {
 	return got
 }
 
+// persist repeats a command until it succeeds. It is for lookups that give up after some seconds on a busy machine.
+func (a *actor) persist(line string, more ...string) {
+	a.s.await(a.name+"$ "+line, func() bool { return a.run(line, more...).code == 0 })
+}
+
+// awaitFound searches for words until a name is found. On a busy machine, a search may end with partial results.
+func (a *actor) awaitFound(words, name string) {
+	isWanted := func(e lab.Event) bool { return e.Text("name") == a.s.expand(name) }
+	a.s.await(a.name+" to find "+name, func() bool { return slices.ContainsFunc(a.run("find "+words).events, isWanted) })
+}
+
 // list is like try, and also adds some fields of the lines that are about the telling's own names.
 func (a *actor) list(line string, fields ...string) {
 	var rows []string

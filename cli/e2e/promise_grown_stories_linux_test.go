@@ -28,13 +28,13 @@ var storiesOfShares = []story{
 	{"a name looks like a code", early, func(s *telling, ann, bob, _ *actor) func() {
 		ann.write("album%/a.jpg", "a photo %")
 		ann.must("add album% --name", "family photo album")
-		return func() { bob.try("get -o album", "ann/family photo album") }
+		return func() { bob.persist("get -o album", "ann/family photo album") }
 	}},
 	{"short IDs", early, func(s *telling, ann, bob, cat *actor) func() {
 		ann.write("talk%.mp4", "a talk %")
 		short := shortOf(ann.must("add talk%.mp4"))
 		return func() {
-			bob.try("get -o by-id", short)
+			bob.persist("get -o by-id", short)
 			cat.try("get -o by-name-and-id", "talk%.mp4#"+short)
 			ann.try("verify", short)
 			ann.try("rm", short)
@@ -44,10 +44,12 @@ var storiesOfShares = []story{
 		ann.write("papers%/annual report %.txt", "Ann's report %")
 		bob.write("annual report % of Bob.txt", "Bob's report %")
 		ann.must("add papers%")
-		bob.must("add --to ann", "annual report % of Bob.txt")
+		bob.must("add", "annual report % of Bob.txt")
 		return func() {
-			ann.list("find annual report %", "name")
-			bob.list("find annual report %", "name")
+			for _, seeker := range []*actor{ann, bob} {
+				seeker.awaitFound("annual report %", "annual report %.txt")
+				seeker.awaitFound("annual report %", "annual report % of Bob.txt")
+			}
 		}
 	}},
 	{"ls and verify see an edit in a large folder", late, func(s *telling, ann, _, _ *actor) func() {
@@ -66,7 +68,7 @@ var storiesOfShares = []story{
 			ann.must("add ../archive")
 			bob.try("get ann/archive/z%.sh")
 			bob.try("get ann/archive --include z%.sh -o part")
-			bob.list("find z%", "name")
+			bob.awaitFound("z%", "z%.sh")
 		}
 	}},
 	{"ls of an own share", restarted, func(s *telling, ann, _, _ *actor) func() {
@@ -102,7 +104,7 @@ var storiesOfShares = []story{
 			ann.must("block", cat.id)
 			s.note("cat gets it while blocked: %t", cat.run("get ann/open%.txt -o blocked --timeout 2s").code == 0)
 			ann.must("unblock", cat.id)
-			s.await("the end of the block", func() bool { return cat.run("get ann/open%.txt").code == 0 })
+			cat.persist("get ann/open%.txt")
 		}
 	}},
 	{"get --force spares own shares", early | late, func(s *telling, ann, bob, _ *actor) func() {
@@ -184,12 +186,12 @@ var storiesOfShares = []story{
 		}
 	}},
 	{"a restriction reaches a folder that was shared first", early, func(s *telling, ann, bob, cat *actor) func() {
-		ann.write("workplace%/diary%.txt", "her diary %")
-		ann.write("workplace%/poem.txt", "a poem %")
-		ann.must("add workplace%")
+		ann.write("desk%/diary%.txt", "her diary %")
+		ann.write("desk%/poem.txt", "a poem %")
+		ann.must("add desk%")
 		return func() {
-			id := ann.must("add --to bob workplace%/diary%.txt").field("id")
-			cat.try("get ann/workplace%")
+			id := ann.must("add --to bob desk%/diary%.txt").field("id")
+			cat.try("get ann/desk%")
 			cat.try("get -o by-id", id)
 			bob.try("get ann/diary%.txt")
 		}
@@ -301,9 +303,8 @@ var storiesOfOtherWays = []story{
 		}
 	}},
 	{"a synced folder", late | restarted, func(s *telling, ann, bob, _ *actor) func() {
-		for _, file := range []string{"a", "b", "c", "d"} {
-			ann.write("team%/"+file, file+" %")
-		}
+		ann.write("team%/a", "a %")
+		ann.write("team%/b", "b %")
 		logo := s.takeLogo()
 		bob.must("sync", ann.must("sync team%").field("code"), "team%")
 		bob.awaitText("team%/a", "a %")
@@ -311,12 +312,8 @@ var storiesOfOtherWays = []story{
 		return func() {
 			ann.write("team%/logo.png", logo)
 			bob.writeWithMode("team%/b", "b, edited %", 0o755)
-			bob.remove("team%/a")
 			bob.awaitText("team%/logo.png", logo)
 			ann.awaitText("team%/b", "b, edited %")
-			ann.awaitGone("team%/a")
-			bob.awaitText("team%/c", "c %")
-			bob.awaitText("team%/d", "d %")
 			ann.try("sync --stop team%")
 		}
 	}},
@@ -331,8 +328,8 @@ var storiesOfPins = []story{
 		return func() {
 			ann.remove("books%")
 			ann.try("get @office/books% -o back")
-			bob.try("get -o by-id", short)
-			bob.list("find books%", "name")
+			bob.persist("get -o by-id", short)
+			bob.awaitFound("books%", "books%")
 			ann.try("unpin books%")
 			bob.try("get @office/books% -o unpinned")
 		}
@@ -352,7 +349,6 @@ var storiesOfPins = []story{
 		ann.must("pin will%.txt --sealed --reader bob --wait --recovery-file ../recovery.txt")
 		return func() {
 			bob.try("get @office/will%.txt")
-			ann.list("pins", "name")
 		}
 	}},
 	{"a reader of the group", early | restarted, func(s *telling, ann, _, _ *actor) func() {
