@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
@@ -20,8 +21,10 @@ const (
 	// sharedMax is the maximum number of shares that SharesOf returns. A peer sends them in pages of up to
 	// 64.
 	sharedMax = wire.ListTotalMax
-	// browseMax is the maximum time for requesting all pages; manifest.AskMax limits each page.
-	browseMax = 4 * manifest.AskMax
+	// No further page is requested after browseMax, and browseEach for each share that has arrived. So a long list has the time
+	// that it needs, and a peer that sends little does not. manifest.AskMax limits each page.
+	browseMax  = 4 * manifest.AskMax
+	browseEach = manifest.AskMax / wire.MetaManifestsMax
 	// pagesWithoutNewsMax is how many pages without a new share are accepted. Such pages come from a peer that has lost a disk
 	// with many shares, because it skips at most 512 missing shares for each page.
 	pagesWithoutNewsMax = 64
@@ -41,18 +44,17 @@ func (r *Searcher) SharesOf(ctx context.Context, p peer.AddrInfo, limit int) (re
 	if r.Book.Blocked(p.ID, content.ID{}) {
 		return report.Shared{}, report.Errorf("%s: %w", p.ID, report.ErrBlocked)
 	}
-	whole := ctx
-	ctx, cancel := patience.WithTimeout(ctx, browseMax)
-	defer cancel()
+	began := time.Now()
 	b := &shareListing{limit: min(max(limit, 1), sharedMax), seen: map[shareKey]bool{}, cursors: map[string]bool{}}
 	b.wantsAll = ctx.Value(allSharesKey{}) != nil
 	for !b.done {
-		err := r.requestSharePage(ctx, p, b)
+		left := browseMax + time.Duration(len(b.seen))*browseEach - time.Since(began)/patience.Factor
+		err := r.requestSharePage(ctx, p, b, min(left, manifest.AskMax))
 		if bad, ok := errors.AsType[*report.CorruptError](err); ok {
 			return report.Shared{}, bad
 		}
 		if err != nil {
-			return b.shared, cmp.Or(whole.Err(), report.Errorf("list the shares of %s: %w", p.ID, err))
+			return b.shared, cmp.Or(ctx.Err(), report.Errorf("list the shares of %s: %w", p.ID, err))
 		}
 	}
 	if b.wantsAll {
@@ -64,8 +66,8 @@ func (r *Searcher) SharesOf(ctx context.Context, p peer.AddrInfo, limit int) (re
 	return b.shared, nil
 }
 
-func (r *Searcher) requestSharePage(ctx context.Context, p peer.AddrInfo, b *shareListing) error {
-	ctx, cancel := patience.WithTimeout(ctx, manifest.AskMax)
+func (r *Searcher) requestSharePage(ctx context.Context, p peer.AddrInfo, b *shareListing, timeout time.Duration) error {
+	ctx, cancel := patience.WithTimeout(ctx, timeout)
 	defer cancel()
 	if err := r.Node.Connect(ctx, p); err != nil {
 		return fmt.Errorf("%w: %w", report.ErrUnreachable, err)

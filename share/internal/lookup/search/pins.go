@@ -37,10 +37,8 @@ func (s *search) askGroups(ctx context.Context) {
 		s.trail.Note("groups", func(e *report.Tried) { e.Error = report.ErrorText(err) })
 		s.recordUnsearchedPin("a group whose pins could not all be listed")
 	}
-	scanning, stop := context.WithTimeout(ctx, scanMax)
-	defer stop()
 	for _, pin := range dirs {
-		if s.scanPin(scanning, pin) != nil {
+		if s.scanPin(ctx, pin) != nil {
 			s.recordUnsearchedPin(wordForPin(pin.Group, pin.Name))
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -18,12 +17,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
-const (
-	// scanMax is how long one scan may take. BenchmarkScan shows how many files that allows.
-	scanMax = time.Second
-	// linesPerCheck is how many lines of a listing are read between two looks at the clock.
-	linesPerCheck = 1024
-)
+// linesPerCheck is how many lines of a listing are read between two looks at the clock.
+const linesPerCheck = 1024
 
 // A Scan compares a query with the names of this peer's shares, and of everything in them. It reads the listings, so it
 // needs no index that must follow each change, and it can ignore accents.
@@ -57,10 +52,8 @@ type scanner struct {
 	entries, pathBytes int // of all entries in Dirs
 }
 
-// Run scans the shares, for at most scanMax.
+// Run scans the shares, until ctx ends.
 func (s Scan) Run(ctx context.Context) (Scanned, error) {
-	ctx, cancel := context.WithTimeout(ctx, scanMax)
-	defer cancel()
 	sc := &scanner{Scan: s, matcher: names.NewMatcher(s.Query)}
 	for r, err := range s.Shares {
 		if err != nil {

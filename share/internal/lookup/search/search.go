@@ -141,7 +141,9 @@ func (s *search) run(ctx context.Context, limit time.Duration) (report.SearchRes
 	defer stopAsking()
 	s.first = sync.OnceFunc(func() { patience.AfterFunc(seekAfterFirst, stopAsking) })
 
-	if err := s.searchOwnShares(asking); err != nil {
+	scanning, stopScanning := patience.WithTimeout(asking, limit/2) // the other sources need time too
+	defer stopScanning()
+	if err := s.searchOwnShares(scanning); err != nil {
 		return report.SearchResult{}, err
 	}
 

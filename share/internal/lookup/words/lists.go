@@ -20,7 +20,7 @@ import (
 const (
 	listenTime   = time.Second      // neighbors answer a greeting within this time
 	listMax      = 3 * time.Second  // how long a peer may take to list its newest shares
-	wholeListMax = 15 * time.Second // how long it may take to list all of them
+	wholeListMax = 15 * time.Second // how long a stranger may take to list all of them
 	listParallel = 16               // peers that are asked at the same time
 	newestMax    = 500              // shares that are read from one peer at first; most words mean one of these
 )
@@ -68,6 +68,9 @@ func (in *Interpreter) findHere(ctx context.Context, matches func(listedShare) b
 type shareLists struct {
 	shares []listedShare   // in the order of the peers, newest first
 	longer []peer.AddrInfo // the peers that have older shares
+	whole  []peer.ID       // the peers that have none
+
+	isReadAgain bool // see completeLists
 }
 
 // listOthers returns the newest shares of the peers in the request and of the neighbors.
@@ -79,25 +82,57 @@ func (q *inquiry) listOthers(ctx context.Context) *shareLists {
 }
 
 // findInLists returns the matching shares. If the beginnings of the lists have none, it adds the whole lists to them.
-func (in *Interpreter) findInLists(ctx context.Context, lists *shareLists, matches func(listedShare) bool) []listedShare {
+func (q *inquiry) findInLists(ctx context.Context, lists *shareLists, matches func(listedShare) bool) []listedShare {
 	if !slices.ContainsFunc(lists.shares, matches) {
-		whole := in.fetchLists(ctx, lists.longer, math.MaxInt, wholeListMax)
-		*lists = shareLists{shares: append(lists.shares, whole.shares...)}
+		q.completeLists(ctx, lists)
 	}
 	return slices.DeleteFunc(slices.Clone(lists.shares), func(s listedShare) bool { return !matches(s) })
 }
 
+// completeLists reads the longer lists once, as far as their peers send them.
+func (q *inquiry) completeLists(ctx context.Context, lists *shareLists) {
+	if lists.isReadAgain {
+		return
+	}
+	lists.isReadAgain = true
+
+	var chosen, strangers []peer.AddrInfo
+	for _, p := range lists.longer {
+		isNamed := slices.ContainsFunc(q.options.Peers, func(named peer.AddrInfo) bool { return named.ID == p.ID })
+		if isNamed || q.Book.Petname(p.ID) != "" {
+			chosen = append(chosen, p)
+		} else {
+			strangers = append(strangers, p)
+		}
+	}
+
+	var ofStrangers *shareLists
+	var reading sync.WaitGroup
+	reading.Go(func() {
+		ctx, cancel := patience.WithTimeout(ctx, wholeListMax)
+		defer cancel()
+		ofStrangers = q.fetchLists(ctx, strangers, math.MaxInt)
+	})
+	ofChosen := q.fetchLists(ctx, chosen, math.MaxInt)
+	reading.Wait()
+
+	lists.shares = slices.Concat(lists.shares, ofChosen.shares, ofStrangers.shares)
+	lists.longer = slices.DeleteFunc(lists.longer, func(p peer.AddrInfo) bool {
+		return slices.Contains(ofChosen.whole, p.ID) || slices.Contains(ofStrangers.whole, p.ID)
+	})
+}
+
 func (in *Interpreter) fetchNewest(ctx context.Context, peers []peer.AddrInfo) *shareLists {
-	return in.fetchLists(ctx, peers, newestMax, listMax)
+	ctx, cancel := patience.WithTimeout(ctx, listMax)
+	defer cancel()
+	return in.fetchLists(ctx, peers, newestMax)
 }
 
 // fetchLists returns up to limit shares of each peer that answers in time.
-func (in *Interpreter) fetchLists(ctx context.Context, peers []peer.AddrInfo, limit int, timeout time.Duration) *shareLists {
-	ctx, cancel := patience.WithTimeout(ctx, timeout)
-	defer cancel()
-
+func (in *Interpreter) fetchLists(ctx context.Context, peers []peer.AddrInfo, limit int) *shareLists {
 	peers = slices.Clone(peers)
 	answers := make([]report.Shared, len(peers))
+	isWhole := make([]bool, len(peers))
 	var g errgroup.Group
 	g.SetLimit(listParallel)
 	for i := range peers {
@@ -109,6 +144,7 @@ func (in *Interpreter) fetchLists(ctx context.Context, peers []peer.AddrInfo, li
 				}
 			}
 			answers[i], err = in.Searcher.SharesOf(ctx, peers[i], limit)
+			isWhole[i] = err == nil && !answers[i].More
 			return err
 		})
 	}
@@ -119,7 +155,10 @@ func (in *Interpreter) fetchLists(ctx context.Context, peers []peer.AddrInfo, li
 		for _, s := range answers[i].First {
 			lists.shares = append(lists.shares, listedShare{Name: s.Name, ID: s.ID, Kind: s.Kind, Publisher: s.Publisher, Holder: p.ID})
 		}
-		if answers[i].More {
+		switch {
+		case isWhole[i]:
+			lists.whole = append(lists.whole, p.ID)
+		case answers[i].More || len(answers[i].First) > 0:
 			lists.longer = append(lists.longer, p)
 		}
 	}

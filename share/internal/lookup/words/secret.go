@@ -69,8 +69,24 @@ func (q *inquiry) checkSearchable(ctx context.Context, m report.Meaning) error {
 	if q.isNameKnown(ctx, func(name names.Name) bool { return name.Lookup() == w.Name.Lookup() }) {
 		return nil
 	}
-	return refusal
+	return q.qualifyRefusal(refusal)
 }
+
+// qualifyRefusal returns another message for a text that may be a name in the unread part of a list.
+func (q *inquiry) qualifyRefusal(refusal error) error {
+	if refusal != report.ErrMayBeCode || q.lists == nil || len(q.lists.longer) == 0 {
+		return refusal
+	}
+	text := "that may be a part of a code or a key, so it is not searched for, and %s has listed only some of its shares"
+	return unreadListError{report.Errorf(text, q.lists.longer[0].ID)}
+}
+
+// unreadListError matches report.ErrMayBeCode, but does not claim that no device lists the name.
+type unreadListError struct{ error }
+
+func (e unreadListError) Is(target error) bool { return target == report.ErrMayBeCode }
+
+func (e unreadListError) Unwrap() error { return e.error }
 
 // CheckQuery refuses a search whose words may be secret, unless a known name has all of them.
 func (in *Interpreter) CheckQuery(ctx context.Context, query names.Query, peers []peer.AddrInfo) error {
@@ -82,7 +98,7 @@ func (in *Interpreter) CheckQuery(ctx context.Context, query names.Query, peers 
 	if query.Secret.MayBeName() && q.isNameKnown(ctx, hasAllWords) {
 		return nil
 	}
-	return refusals[query.Secret]
+	return q.qualifyRefusal(refusals[query.Secret])
 }
 
 func (in *Interpreter) isKeyInHex(word string) bool {

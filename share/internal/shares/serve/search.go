@@ -47,6 +47,9 @@ func (s *Server) answerSearch(ctx context.Context, w io.Writer, request wire.Met
 	})
 }
 
+// scanMax is how long a scan for another peer may take. BenchmarkScan shows how many files that allows.
+const scanMax = time.Second
+
 // scanInTurn also returns the value for wire.MetaAnswer.Inside.
 func (s *Server) scanInTurn(ctx context.Context, q names.Query, from access.Asker, to []catalog.Audience) (scanned search.Scanned, inside string, err error) {
 	scan := search.Scan{Query: q, Listings: s.Files.Listings, Shares: s.listedShares(from, to),
@@ -54,7 +57,11 @@ func (s *Server) scanInTurn(ctx context.Context, q names.Query, from access.Aske
 		MayGet: func(dir catalog.Record, e names.Entry) bool {
 			return !s.Book.Blocked("", e.ID) && !s.Access.WithholdsEntry(dir, e)
 		}}
-	hasRun := s.scans.runFairly(ctx, from.ID, func() { scanned, err = scan.Run(ctx) })
+	hasRun := s.scans.runFairly(ctx, from.ID, func() {
+		scanning, cancel := context.WithTimeout(ctx, scanMax)
+		defer cancel()
+		scanned, err = scan.Run(scanning)
+	})
 	switch {
 	case !hasRun:
 		return scanned, wire.InsideBusy, nil
