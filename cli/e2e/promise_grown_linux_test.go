@@ -339,21 +339,28 @@ func (a *actor) try(line string, more ...string) answer {
 	return got
 }
 
-// persist repeats a command until it succeeds. It is for lookups that give up after some seconds on a busy machine.
-func (a *actor) persist(line string, more ...string) {
-	a.s.await(a.name+"$ "+line, func() bool { return a.run(line, more...).code == 0 })
-}
-
-// awaitFound searches for words until a name is found. On a busy machine, a search may end with partial results.
-func (a *actor) awaitFound(words, name string) {
-	isWanted := func(e lab.Event) bool { return e.Text("name") == a.s.expand(name) }
-	a.s.await(a.name+" to find "+name, func() bool { return slices.ContainsFunc(a.run("find "+words).events, isWanted) })
+// find adds the results with the telling's own names to the outcome. It asks again only if a device has said that it had no
+// time for all of its folders, as on a busy machine.
+func (a *actor) find(words string) {
+	var got answer
+	a.s.await(a.name+"'s whole search for "+words, func() bool {
+		got = a.run("find " + words)
+		keys := ""
+		for _, e := range got.events {
+			keys += fmt.Sprint(e["why_keys"])
+		}
+		return !strings.Contains(keys, "search.unfinished") && !strings.Contains(keys, "search.busy")
+	})
+	a.s.note("%s$ find %s: exit %d", a.name, words, got.code)
+	a.noteRows("find "+words, got, "name")
 }
 
 // list is like try, and also adds some fields of the lines that are about the telling's own names.
-func (a *actor) list(line string, fields ...string) {
+func (a *actor) list(line string, fields ...string) { a.noteRows(line, a.try(line), fields...) }
+
+func (a *actor) noteRows(line string, got answer, fields ...string) {
 	var rows []string
-	for _, e := range a.try(line).events {
+	for _, e := range got.events {
 		if !strings.Contains(e.Text(fields[0]), a.s.mark) {
 			continue
 		}

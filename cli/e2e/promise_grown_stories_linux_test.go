@@ -28,13 +28,13 @@ var storiesOfShares = []story{
 	{"a name looks like a code", early, func(s *telling, ann, bob, _ *actor) func() {
 		ann.write("album%/a.jpg", "a photo %")
 		ann.must("add album% --name", "family photo album")
-		return func() { bob.persist("get -o album", "ann/family photo album") }
+		return func() { bob.try("get -o album", "ann/family photo album") }
 	}},
 	{"short IDs", early, func(s *telling, ann, bob, cat *actor) func() {
 		ann.write("talk%.mp4", "a talk %")
 		short := shortOf(ann.must("add talk%.mp4"))
 		return func() {
-			bob.persist("get -o by-id", short)
+			bob.try("get -o by-id", short)
 			cat.try("get -o by-name-and-id", "talk%.mp4#"+short)
 			ann.try("verify", short)
 			ann.try("rm", short)
@@ -46,10 +46,8 @@ var storiesOfShares = []story{
 		ann.must("add papers%")
 		bob.must("add", "annual report % of Bob.txt")
 		return func() {
-			for _, seeker := range []*actor{ann, bob} {
-				seeker.awaitFound("annual report %", "annual report %.txt")
-				seeker.awaitFound("annual report %", "annual report % of Bob.txt")
-			}
+			ann.find("annual report %")
+			bob.find("annual report %")
 		}
 	}},
 	{"ls and verify see an edit in a large folder", late, func(s *telling, ann, _, _ *actor) func() {
@@ -68,7 +66,7 @@ var storiesOfShares = []story{
 			ann.must("add ../archive")
 			bob.try("get ann/archive/z%.sh")
 			bob.try("get ann/archive --include z%.sh -o part")
-			bob.awaitFound("z%", "z%.sh")
+			bob.find("z%")
 		}
 	}},
 	{"ls of an own share", restarted, func(s *telling, ann, _, _ *actor) func() {
@@ -104,7 +102,7 @@ var storiesOfShares = []story{
 			ann.must("block", cat.id)
 			s.note("cat gets it while blocked: %t", cat.run("get ann/open%.txt -o blocked --timeout 2s").code == 0)
 			ann.must("unblock", cat.id)
-			cat.persist("get ann/open%.txt")
+			s.await("the end of the block", func() bool { return cat.run("get ann/open%.txt").code == 0 })
 		}
 	}},
 	{"get --force spares own shares", early | late, func(s *telling, ann, bob, _ *actor) func() {
@@ -328,8 +326,8 @@ var storiesOfPins = []story{
 		return func() {
 			ann.remove("books%")
 			ann.try("get @office/books% -o back")
-			bob.persist("get -o by-id", short)
-			bob.awaitFound("books%", "books%")
+			bob.try("get -o by-id", short)
+			bob.find("books%")
 			ann.try("unpin books%")
 			bob.try("get @office/books% -o unpinned")
 		}
