@@ -286,6 +286,9 @@ func (p *versionPoll) addAnswer(member Peer, a wire.Answer, isValid bool) (found
 	p.result.IsMakingRoom = p.result.IsMakingRoom || a.MakingRoom
 	p.addDisplaced(a.Displaced, member)
 	p.result.Declined[member] = a.Declined
+	for _, b := range a.Unpins[:min(len(a.Unpins), pinset.MembersMax)] {
+		p.result.Unpins = append(p.result.Unpins, Binding{Name: p.lookup, By: b.By, Index: b.Index})
+	}
 	if a.Cramped {
 		p.result.Cramped = append(p.result.Cramped, member)
 	}

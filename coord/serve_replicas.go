@@ -70,6 +70,7 @@ func (q replicaQuery) addVersions(a *wire.Answer) {
 	a.Versions, nextIntact = replica.SelectPage(intact, q.Before)
 	a.DamagedVersions, nextDamaged = replica.SelectPage(damaged, q.Before)
 	a.Before = max(nextIntact, nextDamaged)
+	a.Unpins = q.replicator.ListUnpins(q.Lookup)
 }
 
 func (q replicaQuery) describeHolding(id content.ID) Holding {

@@ -45,6 +45,8 @@ type Versions struct {
 	IsMakingRoom bool
 	// IsFirstDeleted is true if a person has deleted the first version. No other one takes its place.
 	IsFirstDeleted bool
+	// Unpins are bindings without content, in no order. Each says that a device has unpinned the name before it was pinned again.
+	Unpins []Binding
 	// Declined has for each member the versions that it has deleted or does not copy, usually for lack of room.
 	Declined map[Peer][]content.ID
 	Freshness

@@ -101,3 +101,30 @@ func TestPinExplainsThatItReadsAList(t *testing.T) {
 		}
 	})
 }
+
+// The repeated pins push the first two entries out of the group's history of the name.
+func TestOnlyADeviceThatStillPinsGetsASecondName(t *testing.T) {
+	testset.Long(t, "takes much processor time")
+	for _, unpins := range []bool{true, false} {
+		tellStory(t, func(w *world) {
+			ann, cat := w.addServer("ann"), w.addServer("cat")
+			w.createGroup(ann, cat)
+			w.saveFile(cat, "form.txt", "empty")
+			w.expect(cat, exitDone, "pin form.txt --wait")
+			if unpins {
+				w.expect(cat, exitDone, "unpin form.txt")
+			}
+			for range 18 {
+				time.Sleep(time.Minute)
+				w.saveFile(ann, "form.txt", "empty")
+				w.expect(ann, exitDone, "pin form.txt --wait")
+			}
+
+			w.saveFile(ann, "form.txt", "filled in")
+			w.expect(ann, exitDone, "pin form.txt --replace --wait")
+			if screen := w.expect(ann, exitDone, "pins"); strings.Contains(screen, ".kept-") == unpins {
+				w.t.Errorf("Cat has unpinned: %t, and the pins are:\n%s", unpins, screen)
+			}
+		})
+	}
+}

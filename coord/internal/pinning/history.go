@@ -1,6 +1,7 @@
 package pinning
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -22,14 +23,23 @@ func readPinnersHistory(ctx context.Context, cl Client, name string, id content.
 		return history
 	}
 
-	oldest := history[len(history)-1]
 	versions, _ := cl.Versions(ctx, share.Name(name)) // after an error, the version still stays as an earlier one
+	return extendHistory(history, versions)
+}
+
+// extendHistory appends the bindings and unpins that the members know from before a history.
+func extendHistory(history []report.Binding, versions report.Versions) []report.Binding {
+	earlier := slices.Clone(versions.Unpins)
 	for _, v := range versions.List {
-		if v.Index < oldest.Index && v.By != "" {
-			history = append(history, v.Binding)
+		if v.By != "" {
+			earlier = append(earlier, v.Binding)
 		}
 	}
-	return history
+
+	oldest := history[len(history)-1]
+	earlier = slices.DeleteFunc(earlier, func(b report.Binding) bool { return b.Index >= oldest.Index })
+	slices.SortFunc(earlier, func(a, b report.Binding) int { return cmp.Compare(b.Index, a.Index) })
+	return slices.Concat(history, earlier)
 }
 
 // findOwnerOfEarlier returns another device that loses an earlier version when a name is unpinned, or "".
@@ -40,23 +50,22 @@ func (pn *Pinner) findOwnerOfEarlier(ctx context.Context, cl Client, name string
 		return isOfOther && b.ID != history[0].ID && !isPinned(ctx, cl, b.ID)
 	}
 
-	for _, b := range history {
-		switch {
-		case b.ID.IsZero():
-			return ""
-		case losesVersion(b):
-			return b.By
-		}
-	}
-	if !replica.MayBeCut(history) {
-		return ""
+	endsSearch := func(b report.Binding) bool { return b.ID.IsZero() || losesVersion(b) }
+	var versions report.Versions
+	var err error
+	i := slices.IndexFunc(history, endsSearch)
+	if i < 0 && replica.MayBeCut(history) {
+		versions, err = cl.Versions(ctx, share.Name(name))
+		versions.List = slices.DeleteFunc(versions.List, func(v report.Version) bool { return v.IsRemoved })
+		history = extendHistory(history, versions)
+		i = slices.IndexFunc(history, endsSearch)
 	}
 
-	versions, err := cl.Versions(ctx, share.Name(name))
-	for _, v := range versions.List {
-		if !v.IsRemoved && losesVersion(v.Binding) {
-			return v.By
-		}
+	switch {
+	case i >= 0 && history[i].ID.IsZero():
+		return ""
+	case i >= 0:
+		return history[i].By
 	}
 	if err == nil && len(versions.Silent) == 0 {
 		return ""

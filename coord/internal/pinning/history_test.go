@@ -37,7 +37,11 @@ func (g *longName) Versions(context.Context, share.Name) (all report.Versions, _
 		return report.Versions{Silent: []report.Peer{"nas"}}, nil
 	}
 	for _, b := range g.bindings {
-		all.List = append(all.List, report.Version{Binding: b})
+		if b.ID.IsZero() {
+			all.Unpins = append(all.Unpins, b)
+		} else {
+			all.List = append(all.List, report.Version{Binding: b})
+		}
 	}
 	return all, nil
 }
@@ -107,6 +111,19 @@ func TestRepeatedPinsKeepTheOtherPinners(t *testing.T) {
 		others, isOwn := (&Pinner{self: "ann"}).listOtherPinners(t.Context(), g, g.bindings[0])
 		if !slices.Equal(others, []report.Peer{"bob"}) || !isOwn {
 			t.Errorf("listOtherPinners = %v, %t; want bob, true", others, isOwn)
+		}
+	})
+}
+
+func TestUnpinAsksNothingAboutVersionsBeforeAnUnpin(t *testing.T) {
+	forShortAndLong(t, func(t *testing.T, nights int) {
+		g := &longName{}
+		g.pin("ann", 100, 1)
+		g.pin("ann", 0, 1)
+		g.pin("bob", 1, nights)
+
+		if others, err := (&Pinner{self: "bob"}).checkOthersLosses(t.Context(), g, []string{"doc"}, content.ID{1}, UnpinOrder{Ask: true}); len(others) > 0 || err != nil {
+			t.Errorf("checkOthersLosses = %v, %v; want nothing", others, err)
 		}
 	})
 }

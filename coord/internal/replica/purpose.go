@@ -32,8 +32,9 @@ type Purpose struct {
 
 // purposeNote is stored as JSON in share.HeldFor.Note.
 type purposeNote struct {
-	PinIndex uint64  `json:"pin_index"`        // log index of the pin when the labels were written
-	Labels   []label `json:"labels,omitempty"` // newest first; not modified
+	PinIndex uint64      `json:"pin_index"`        // log index of the pin when the labels were written
+	Labels   []label     `json:"labels,omitempty"` // newest first; not modified
+	Unpins   []unpinNote `json:"unpins,omitempty"` // not modified
 }
 
 // EpochOfState returns an identifier of the state's epoch, zero for the first one. It does not use
@@ -123,6 +124,7 @@ func (r *Replicator) recordPurposes(useful []pinRef) {
 		p.Epoch = r.epoch
 		p.note.PinIndex = pin.Index
 		p.note.Labels = addLabels(p.note.Labels, r.State, pin)
+		p.note.Unpins = r.collectUnpins(ref.id, p.note.Unpins)
 		for _, b := range r.State.NamesOf(ref.id) {
 			p.Name += b.Name
 			break

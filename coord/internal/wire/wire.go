@@ -254,6 +254,8 @@ type Answer struct {
 	DamagedVersions []report.Version `json:"damaged_versions,omitempty"`
 	// Before is set if versions were left out. They are in the answer to a request with this value. Members up to 0.5.0 do not set it.
 	Before uint64 `json:"before,omitempty"`
+	// Unpins has the last unpin of each device after which the name was pinned again. Members up to 0.5.0 do not set it.
+	Unpins []report.Binding `json:"unpins,omitempty"`
 
 	Record *node.Envelope      `json:"record,omitempty"` // for joins: the founding record
 	Epochs []record.KnownEpoch `json:"epochs,omitempty"` // for joins: the records of later epochs
