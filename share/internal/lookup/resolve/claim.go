@@ -117,6 +117,7 @@ const ClaimsMax = 16
 // limitClaims returns at most ClaimsMax of the manifests from one peer. It prefers manifests of known
 // publishers, then those whose content ID begins with the requested prefix.
 func (s *search) limitClaims(claims []claim) []claim {
+	claims = s.dropOldVersions(claims)
 	if len(claims) <= ClaimsMax {
 		return claims
 	}
@@ -134,4 +135,18 @@ func (s *search) limitClaims(claims []claim) []claim {
 	s.report.Partial = true
 	s.mu.Unlock()
 	return claims[:ClaimsMax]
+}
+
+// dropOldVersions returns the claims that can matter: the last two of each publisher, and those with the requested prefix.
+func (s *search) dropOldVersions(claims []claim) []claim {
+	return slices.DeleteFunc(slices.Clone(claims), func(c claim) bool {
+		newer := 0
+		for _, other := range claims {
+			if other.manifest.Publisher == c.manifest.Publisher && other.manifest.Seq > c.manifest.Seq {
+				newer++
+			}
+		}
+		isRequested := s.prefix != "" && strings.HasPrefix(c.manifest.ID.Hex(), s.prefix)
+		return newer >= 2 && !isRequested
+	})
 }

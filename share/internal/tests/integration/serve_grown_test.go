@@ -12,6 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/tests/librarytest"
 	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 )
@@ -136,7 +137,18 @@ func TestNameMeansTheShareThatWasAddedLast(t *testing.T) {
 	}
 	want := ann.Add(t, filepath.Join(ann.Folder, "0", "report.pdf"), share.AddOptions{})
 
-	if got, err := ben.Get(t, "report.pdf", share.GetOptions{Peers: []peer.AddrInfo{ann.AddrInfo()}}); err != nil || got.ID != want.ID {
+	o := share.GetOptions{Peers: []peer.AddrInfo{ann.AddrInfo()}, Note: func(note string) {
+		if strings.Contains(note, "too many devices") {
+			t.Errorf("note %q, although one device has the name", note)
+		}
+	}}
+	if got, err := ben.Get(t, "report.pdf", o); err != nil || got.ID != want.ID {
 		t.Errorf("got %s, %v; want %s, which was added again", got.ID, err, want.ID)
+	}
+
+	older := content.Root([]byte("30"))
+	cat, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	if got, err := cat.Get(t, "report.pdf#"+older.Short(), o); err != nil || got.ID != older {
+		t.Errorf("got %s, %v; want %s by its short ID", got.ID, err, older)
 	}
 }
