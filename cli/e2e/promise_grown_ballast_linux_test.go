@@ -51,7 +51,7 @@ func logoText(i int) string { return fmt.Sprint("logo ", i) }
 func newOffice(t testing.TB, percent int) *office {
 	o := &office{t: t, percent: percent, eve: makeUpPeerID(t)}
 	hosts := lab.NewNetwork(t).LAN(4)
-	disk := lab.SmallDisk(t, "tmpfs", 8192)
+	disk := lab.MemoryDisk(t, 8192)
 	newWorkplace := func(name, host string) *workplace {
 		dir := filepath.Join(disk, name)
 		lab.NoError(t, os.Mkdir(dir, 0o755))

@@ -13,7 +13,18 @@ import (
 )
 
 // SmallDisk mounts a small file system for a data directory. kind is tmpfs, or ext4 on a loop device.
-func SmallDisk(t testing.TB, kind string, mebibytes int) string {
+func SmallDisk(t *testing.T, kind string, mebibytes int) string {
+	t.Helper()
+	return mountDisk(t, kind, mebibytes)
+}
+
+// MemoryDisk is a SmallDisk of the kind tmpfs, also for a benchmark.
+func MemoryDisk(t testing.TB, mebibytes int) string {
+	t.Helper()
+	return mountDisk(t, "tmpfs", mebibytes)
+}
+
+func mountDisk(t testing.TB, kind string, mebibytes int) string {
 	t.Helper()
 	testset.Long(t, "a disk of its own")
 	if os.Getuid() != 0 {
