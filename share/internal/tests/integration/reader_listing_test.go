@@ -37,7 +37,7 @@ func TestGetOfOneFileDownloadsAPartOfALargeListing(t *testing.T) {
 		t.Fatalf("one file: %+v, %v", got, err)
 	}
 	sharetest.MustHold(t, filepath.Join(getter.Folder, "one"), []byte("1234"))
-	if got.BytesFetched > size/2 {
+	if got.BytesFetched > size { // half of the listing, and half of the attributes, which are as large
 		t.Errorf("one file: %d bytes fetched, and the listing has %d", got.BytesFetched, size)
 	}
 	if _, err := getter.Get(t, link, share.GetOptions{Path: names.Path(deep + "no")}); !errors.Is(err, report.ErrNotFound) {
