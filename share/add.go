@@ -145,14 +145,14 @@ func (l *Library) refreshShare(ctx context.Context, path string, unlist bool) (s
 		return s, false, err
 	}
 	defer end(&err)
-	return l.adder.Refresh(ctx, path, unlist)
+	return l.adder.Refresh(ctx, l.PathOfShare(path), unlist)
 }
 
 // Unchanged is like Refresh, but only reports whether the file or directory is the same as when it was
 // shared.
 func (l *Library) Unchanged(ctx context.Context, path string) (bool, error) {
 	return runUntilClose(ctx, l, func(ctx context.Context) (bool, error) {
-		r, ok, err := l.catalog.RowAt(path)
+		r, ok, err := l.catalog.RowAt(l.readPath(path))
 		if err != nil || !ok {
 			return false, err
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/internal/shares/add"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
 	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -93,7 +94,7 @@ func TestAScanLeavesOutWhatTookAPlace(t *testing.T) {
 	settle()
 	addTo(t, l, dir, AddOptions{Watch: true})
 	addTo(t, l, single, AddOptions{Watch: true})
-	defer l.access.RecordArrival(filepath.Join(dir, "saved"), got.Scope)()
+	defer l.access.RecordArrival(spelling.Read(filepath.Join(dir, "saved")), got.Scope)()
 	for name, text := range map[string]string{"copied": "what copied says", "edited": "what is new", "saved": "what comes"} {
 		sharetest.WriteFile(t, dir, name, text)
 	}
@@ -137,7 +138,7 @@ func TestAScanLeavesOutWhatIsArriving(t *testing.T) {
 	sharetest.WriteFile(t, dir, "known", "known")
 	settle()
 	addTo(t, l, dir, AddOptions{Watch: true})
-	arrived := l.access.RecordArrival(filepath.Join(dir, "album"), report.Scope{To: l.node.ID()})
+	arrived := l.access.RecordArrival(spelling.Read(filepath.Join(dir, "album")), report.Scope{To: l.node.ID()})
 	sharetest.WriteFile(t, dir, "album/photo", "photo")
 	sharetest.WriteFile(t, dir, "album2", "new")
 	settle()
@@ -146,7 +147,7 @@ func TestAScanLeavesOutWhatIsArriving(t *testing.T) {
 		t.Errorf("a scan shares %q, want %q", got, want)
 	}
 	arrived()
-	if _, more := l.access.FindArrival(filepath.Join(dir, "album", "photo"), func(report.Scope) bool { return true }); more {
+	if _, more := l.access.FindArrival(spelling.Read(filepath.Join(dir, "album", "photo")), func(report.Scope) bool { return true }); more {
 		t.Error("what has arrived is arriving still")
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/share/internal/shares/watch"
 	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 )
 
@@ -187,5 +188,28 @@ func TestScanOfSingleFilesKeepsLinks(t *testing.T) {
 		if s := scan.Share; s.ID != whole.ID || s.Attrs != whole.Attrs || s.LinkedSize != whole.LinkedSize {
 			t.Errorf("%s: the scan gives %+v, want %+v", change, s, whole)
 		}
+	}
+}
+
+func TestLinkReturnsWithItsRebuiltTarget(t *testing.T) {
+	t.Parallel()
+	sharetest.NeedLinks(t)
+	ann := openLibrary(t, Config{})
+	dir := filepath.Join(t.TempDir(), "app")
+	sharetest.WriteLinked(t, dir, "a=1 latest>build")
+	addTo(t, ann, dir, AddOptions{Watch: true})
+
+	sharetest.WriteLinked(t, dir, "b=2")
+	if _, err := ann.adder.Scan(t.Context(), dir, []string{filepath.Join(dir, "b")}, nil, nil); err != nil {
+		t.Errorf("the scan of an unrelated file: %v", err)
+	}
+
+	sharetest.WriteLinked(t, dir, "build=3")
+	scan, err := ann.adder.Scan(t.Context(), dir, []string{filepath.Join(dir, "build")}, nil, nil)
+	if errors.Is(err, watch.ErrWhole) {
+		scan, err = ann.adder.Scan(t.Context(), dir, nil, nil, nil)
+	}
+	if s := scan.Share; err != nil || s.Files != 4 || s.ProblemCount != 0 {
+		t.Errorf("%d files with the problems %v, %v; want 4 with the link", s.Files, s.Problems, err)
 	}
 }

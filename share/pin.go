@@ -1,6 +1,7 @@
 package share
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"path/filepath"
@@ -36,7 +37,7 @@ func (l *Library) ShareForPinExcept(ctx context.Context, path string, hidden boo
 // findDownloadToPin returns the downloaded directory that a pin means, if the user has changed nothing in it. It is pinned under
 // the ID that it came with, although it may have hidden files, and its modes may differ on this disk. It gets the name of its path.
 func (l *Library) findDownloadToPin(ctx context.Context, q add.Request) (r catalog.Record, ok bool) {
-	r, _, _ = l.catalog.ByPath(q.Path) // after any error, the directory is read like others
+	r, _, _ = l.catalog.ByPath(l.catalog.PathOfShare(q.Path)) // after any error, the directory is read like others
 	isOpenDownload := !r.Own && r.Kind == KindDir && access.IsPublic(r)
 	if q.Owner.Kind != report.OwnerPin || !isOpenDownload || len(q.Exclude) > 0 {
 		return r, false
@@ -47,7 +48,9 @@ func (l *Library) findDownloadToPin(ctx context.Context, q add.Request) (r catal
 	}
 	r.Name = name
 	isUnchanged, _ := l.adder.IsUnchanged(ctx, r)
-	newFile, err := l.adder.FindNewFile(ctx, r, add.Options{Hidden: q.Hidden})
+	asPin := r
+	asPin.Owner = q.Owner
+	newFile, err := l.adder.FindNewFile(ctx, asPin, add.Options{Hidden: q.Hidden})
 	return r, isUnchanged && newFile == "" && err == nil
 }
 
@@ -107,7 +110,7 @@ func (l *Library) OmittedFromShare(ctx context.Context, path string) ([]string, 
 		if err != nil {
 			return nil, err
 		}
-		r.Path = path // it may have no record
+		r.Path = cmp.Or(r.Path, path) // it may have no record
 		return l.adder.ListOmitted(ctx, r)
 	})
 }
@@ -122,7 +125,7 @@ func (l *Library) OmittedFromSeal(ctx context.Context, path string, includeHidde
 			return nil, err
 		}
 		sealed := catalog.HowAdded{Hidden: chosen.Hidden, Inherited: chosen.Rules.ListInherited()}
-		return l.adder.ListOmitted(ctx, catalog.Record{Share: Share{Path: path}, How: &sealed})
+		return l.adder.ListOmitted(ctx, catalog.Record{Share: Share{Path: path, Owner: report.Owner{Kind: report.OwnerPin}}, How: &sealed})
 	})
 }
 
@@ -132,7 +135,7 @@ func (l *Library) OmittedFromSeal(ctx context.Context, path string, includeHidde
 // It is for p2pshare itself, and may change.
 func (l *Library) FindUnaddedFile(ctx context.Context, path string) (string, error) {
 	return runUntilClose(ctx, l, func(ctx context.Context) (string, error) {
-		r, _, err := l.catalog.ByPath(path)
+		r, _, err := l.catalog.ByPath(l.PathOfShare(path))
 		how, known := add.OptionsOf(r)
 		if err != nil || !known || r.Kind != KindDir || r.Watch != nil {
 			return "", err

@@ -3,7 +3,6 @@ package share
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -18,7 +17,7 @@ import (
 
 func inSyncedFolder[T any](ctx context.Context, l *Library, path string, do func(context.Context, synced.Handle) (T, error)) (T, error) {
 	return runUntilClose(ctx, l, func(ctx context.Context) (none T, _ error) {
-		h, err := l.syncer.Locate(resolveLinks(filepath.Clean(path)))
+		h, err := l.syncer.Locate(l.catalog.ReadRealPath(path))
 		if err != nil {
 			return none, err
 		}

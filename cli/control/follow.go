@@ -142,7 +142,7 @@ func (s *Server) acceptFollowedUpdate(dir string) (api.Event, error) {
 		return nil, err
 	}
 	for _, f := range s.followedDirs() {
-		if f.Dir == dir {
+		if share.IsSamePlace(f.Dir, dir) {
 			return f, nil
 		}
 	}

@@ -80,7 +80,7 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 	if i := slices.IndexFunc(req.Paths, func(p string) bool { return !filepath.IsAbs(p) }); i >= 0 {
 		return nil, localfiles.RelativePathError(req.Paths[i])
 	}
-	terms, err := s.checkTerms(req.AddTerms)
+	terms, err := s.checkTerms(req.AddTerms, req.Paths...)
 	if err := cmp.Or(err, api.CheckPage(req.WebPage)); err != nil {
 		return nil, err
 	}

@@ -178,7 +178,7 @@ type Listed struct {
 	// for a followed directory: number of files that are missing here, or have not arrived; size then counts only what is here
 	Lacking int64 `json:"lacking,omitempty"`
 	// for a share: served; nearby (only on the local network, as its user was told); resting (it is for another local
-	// network); paused; stopped (its command has ended); expired; or held_back
+	// network); paused; stopped (its command has ended); expired; held_back; or suspended (it is restricted under another path)
 	Standing share.Standing `json:"standing,omitempty"`
 	Until    time.Time      `json:"until,omitzero"` // time at which the share is removed; left out: never
 
@@ -209,7 +209,7 @@ func (s *Server) addShare(r *http.Request, req AddRequest, out *api.Stream) (api
 	if !filepath.IsAbs(req.Path) {
 		return nil, localfiles.RelativePathError(req.Path)
 	}
-	terms, err := s.checkTerms(req.AddTerms)
+	terms, err := s.checkTerms(req.AddTerms, req.Path)
 	if err := cmp.Or(err, api.CheckPage(req.WebPage)); err != nil {
 		return nil, err
 	}
@@ -394,7 +394,7 @@ func (s *Server) removeShare(r *http.Request, req RemoveRequest, out *api.Stream
 	shares, err := s.cfg.Library.LookupTyped(req.What, req.Path)
 	for _, sh := range shares {
 		removed, err := s.cfg.Library.Remove(r.Context(), sh.Path)
-		if len(removed) > 0 {
+		for _, sh := range removed {
 			removed := &Removed{Name: sh.Name, ID: sh.ID, Path: sh.Path, Offers: s.withdrawFromOffers(r.Context(), sh)}
 			if stillIn, _ := s.cfg.Library.FoldersServing(sh.Path); len(stillIn) > 0 { // the removal has succeeded all the same
 				removed.StillIn = &stillIn // a pointer keeps Removed comparable

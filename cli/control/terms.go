@@ -3,7 +3,6 @@ package control
 import (
 	"cmp"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -81,7 +80,8 @@ type checkedTerms struct {
 	findMoved  func(path string) (share.Share, bool)
 }
 
-func (s *Server) checkTerms(t AddTerms) (checkedTerms, error) {
+func (s *Server) checkTerms(t AddTerms, paths ...string) (checkedTerms, error) {
+	s.cfg.Library.ReadSpellings(paths...)
 	finder := sync.OnceValue(s.cfg.Library.FindMovedShares) // it reads all shares
 	findMoved := func(path string) (share.Share, bool) { return finder()(path) }
 	checked := checkedTerms{AddTerms: t, findMoved: findMoved}
@@ -95,17 +95,18 @@ func (s *Server) checkTerms(t AddTerms) (checkedTerms, error) {
 // applyTerms completes the options with which a path is added. It also describes the restrictions that it has kept.
 func (s *Server) applyTerms(t checkedTerms, path string, o share.AddOptions) (_ share.AddOptions, kept string, _ error) {
 	o.Term = t.term()
-	earlier, continues := s.findShareAt(t.Continues)
+	earlier, continues := s.cfg.Library.FindShareAt(t.Continues)
 	if continues {
 		o.Term = earlier.Term
 		o.HeldBack = earlier.HeldBack
 	}
-	old, isRestricted := s.findEarlierShare(t, path)
+	place := s.findPlaceOfRules(path)
+	old, isRestricted := s.findEarlierShare(t, place)
 	if from := cmp.Or(t.Continues, old.Path); from != path {
 		o.MovedFrom = from
 	}
 	if isRestricted && t.IfRestricted != "" {
-		o, kept = s.keepRestrictions(path, old, o, t.AddTerms)
+		o, kept = s.keepRestrictions(place, old, o, t.AddTerms)
 	}
 	o.Area = t.chooseArea(o.Scope)
 	neededNoArea := earlier.Scope.To != "" && earlier.Area.IsZero() // its new audience may need one
@@ -129,15 +130,20 @@ func (s *Server) applyTerms(t checkedTerms, path string, o share.AddOptions) (_ 
 	return o, kept, nil
 }
 
-func (s *Server) findShareAt(path string) (share.Share, bool) {
-	if !filepath.IsAbs(path) {
-		return share.Share{}, false
+// findPlaceOfRules returns the path whose restrictions a request for path continues. That is another one if the user has restricted
+// a share through a link that leads elsewhere now.
+func (s *Server) findPlaceOfRules(path string) string {
+	library := s.cfg.Library
+	hasRules := func(path string) bool {
+		_, isRestricted := library.FindRestriction(path, false)
+		shared, _ := library.FindShareAt(path)
+		return isRestricted || !shared.Term.Until.IsZero() || len(library.FindExcluded(path)) > 0
 	}
-	found, err := s.cfg.Library.Lookup(path)
-	if err != nil || len(found) == 0 || !found[0].Owner.IsZero() {
-		return share.Share{}, false
+
+	if earlier := library.FindEarlierPlace(path); earlier != "" && hasRules(earlier) && !hasRules(path) {
+		return earlier
 	}
-	return found[0], true
+	return path
 }
 
 // findEarlierShare returns the share whose restrictions belong to path. If only its scope is known, it has no path.
@@ -148,7 +154,7 @@ func (s *Server) findEarlierShare(t checkedTerms, path string) (share.Share, boo
 		return isForOthers && !old.Term.HasExpired(time.Now())
 	}
 	looksAround := t.IfRestricted != "" && !t.OnlyUnnamed
-	old, ok := s.findShareAt(path)
+	old, ok := library.FindShareAt(path)
 	if !ok && (looksAround || isDir(path)) {
 		old, ok = t.findMoved(path)
 	}

@@ -208,6 +208,9 @@ type Share struct {
 	// HeldBack names the closed network to which the share belongs, while this peer is not in it. Other peers then can't find
 	// or download it. Left out: it is served.
 	HeldBack Network `json:"held_back,omitempty"`
+	// SuspendedBy is another spelling under which the user has restricted files of this share, which a release up to 0.5.0 has
+	// not noticed. The share is then not served until the user adds it again.
+	SuspendedBy string `json:"suspended_by,omitempty"`
 	// Owner is set if this is no share, but the record that an offer, a link or a pin has made for itself.
 	Owner Owner `json:"owner,omitzero"`
 	// Term says what ends the share.

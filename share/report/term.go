@@ -28,6 +28,8 @@ const (
 	StandingStopped  Standing = "stopped"   // its command has ended
 	StandingExpired  Standing = "expired"   // its time is over
 	StandingHeldBack Standing = "held_back" // it belongs to another closed network
+
+	StandingSuspended Standing = "suspended" // see Share.SuspendedBy
 )
 
 // IsServed reports whether anybody can download the share.

@@ -147,8 +147,7 @@ func (l *servedLink) saveUploadedFile(r *http.Request, name string, in io.Reader
 
 // servesItsUploads reports whether the link receives files into the directory that it serves, as a common album does.
 func (l *servedLink) servesItsUploads() bool {
-	relative, err := filepath.Rel(l.path, l.req.Receive)
-	return l.path != "" && err == nil && filepath.IsLocal(relative)
+	return l.path != "" && share.Contains(l.path, l.req.Receive)
 }
 
 func (l *servedLink) refuseFile(w http.ResponseWriter, r *http.Request, err error) {

@@ -51,13 +51,14 @@ type linkedPath struct {
 
 // recordPath gives a link its own record of path.
 func (s *Server) recordPath(ctx context.Context, path string) (*linkedPath, share.Share, error) {
-	p := &linkedPath{records: share.RecordsOf(s.Cfg.Contents.Library), owner: report.Owner{Kind: report.OwnerLink, ID: rand.Text()}, path: path}
+	library := s.Cfg.Contents.Library
+	p := &linkedPath{records: share.RecordsOf(library), owner: report.Owner{Kind: report.OwnerLink, ID: rand.Text()}, path: library.PathOfShare(path)}
 	var made share.Share
 	var err error
 	if p.findWatchedID().IsZero() {
 		made, p.warnings, err = p.records.MakeAndExplain(ctx, p.owner, path, false, nil)
 	} else {
-		made, err = p.copyWatchedShare(ctx, s.Cfg.Contents.Library)
+		made, err = p.copyWatchedShare(ctx, library)
 	}
 
 	p.path = made.Path
@@ -87,7 +88,9 @@ func (p *linkedPath) find() (share.Share, error) { return p.records.Find(p.owner
 // findWatchedID returns the zero ID unless the path is a watched share for everybody. Files that arrive for certain people
 // are not meant for the guests.
 func (p *linkedPath) findWatchedID() content.ID {
-	if shared, err := p.records.Find(report.Owner{}, p.path); err == nil && shared.Watched && shared.Scope.To == "" && shared.HeldBack == "" {
+	shared, err := p.records.Find(report.Owner{}, p.path)
+	isForEverybody := shared.Scope.To == "" && shared.HeldBack == "" && shared.SuspendedBy == ""
+	if err == nil && shared.Watched && isForEverybody {
 		return shared.ID
 	}
 	return content.ID{}

@@ -96,7 +96,7 @@ func NoteLastingFolders(con *console.Console, library *share.Library, own string
 
 // noteFolders names the folders of the command sync or follow, except the one at the path own.
 func noteFolders(con *console.Console, command string, dirs []string, own string) {
-	dirs = slices.DeleteFunc(dirs, func(dir string) bool { return console.IsWithin(own, dir) })
+	dirs = slices.DeleteFunc(dirs, func(dir string) bool { return share.Contains(dir, own) })
 	if len(dirs) == 0 {
 		return
 	}

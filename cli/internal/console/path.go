@@ -138,12 +138,6 @@ func (c *Console) FolderArgument(dir string) string {
 	return fault.QuoteForShell(dir)
 }
 
-// IsWithin reports whether path is dir, or is in it. It does not follow links.
-func IsWithin(path, dir string) bool {
-	inside, err := filepath.Rel(dir, path)
-	return err == nil && filepath.IsLocal(inside)
-}
-
 // IsDir reports whether path leads to a directory.
 func IsDir(path string) bool {
 	info, err := os.Stat(path)

@@ -20,6 +20,9 @@ var (
 	SharesModified = declare(Kind{area: AreaShare, subject: "modified", key: "doctor.shares_modified", weight: api.Warn,
 		text:   "{n} {n|one:share is not served, because it has|other:shares are not served, because they have} changed: {names}",
 		remedy: "p2pshare add PATH shares the new version; p2pshare ls shows the paths"})
+	ShareSuspended = declare(Kind{area: AreaShare, key: "doctor.share_suspended", weight: api.Warn,
+		text:   "the share of {path} is suspended, because you have restricted files of it as {other}",
+		remedy: "add {path} again with p2pshare add, which keeps that restriction, or end it with p2pshare rm"})
 	SharedFilesLeftOut = declare(Kind{area: AreaShare, subject: "files", key: "doctor.shared_files", weight: api.Warn,
 		text:   "{n} {n|one:file is not shared as it is|other:files are not shared as they are} now, in {names}",
 		remedy: "p2pshare ls shows the causes; remove them, and add the folder again unless it is watched"})

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/synclab"
-	"golang.org/x/sys/unix"
 )
 
 func (w *world) savePictures(d *device) {
@@ -71,10 +70,6 @@ func TestExclusionFollowsTheFolderOfItsShare(t *testing.T) {
 		w.savePictures(ann)
 		w.expect(ann, exitDone, "add pics/2025 --exclude private --exclude *.raw")
 		w.expect(ann, exitDone, "add pics --watch")
-		var info unix.Statx_t
-		if unix.Statx(unix.AT_FDCWD, ann.dir, 0, unix.STATX_BTIME, &info) != nil || info.Mask&unix.STATX_BTIME == 0 {
-			w.t.Skip("this disk does not record when a folder was created")
-		}
 
 		w.moveFile(ann, "pics/2025", "pics/Rome")
 		time.Sleep(11 * time.Minute)

@@ -107,7 +107,7 @@ func printOwnShares(con *console.Console, st control.Status, hello api.Hello) {
 	if halted := haltedSharesText(st); halted != "" {
 		con.Printf("         of these, %s: p2pshare ls\n", halted)
 	}
-	servable := own - st.Expired - st.HeldBack // by a daemon
+	servable := own - st.Expired - st.HeldBack - st.Suspended // by a daemon
 	switch {
 	case hello.ServesShares():
 	case hello.PassesOn:
@@ -151,6 +151,7 @@ func haltedSharesText(st control.Status) string {
 	add(st.Stopped, "stopped")
 	add(st.Expired, "expired")
 	add(st.HeldBack, "held back")
+	add(st.Suspended, "suspended")
 	return strings.Join(parts, ", ")
 }
 

@@ -48,7 +48,7 @@ func addNotSharedHint(ctx context.Context, use *connect.Session, what string, er
 			return err
 		}
 		abs, pathErr := filepath.Abs(what)
-		if l.Kind == share.KindDir && pathErr == nil && strings.HasPrefix(abs, l.Path+string(filepath.Separator)) {
+		if l.Kind == share.KindDir && pathErr == nil && l.State != string(share.StateMissing) && share.Contains(l.Path, abs) {
 			return console.WithHint(err, "it is part of "+fault.QuoteForShell(l.Name)+": add that again with --exclude, or remove all of it", fault.NotFound)
 		}
 		spelled[strings.ToLower(l.Name)] = l.Name

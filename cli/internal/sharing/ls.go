@@ -136,7 +136,7 @@ func listShares(ctx context.Context, con *console.Console, use *connect.Session,
 	}
 	columns := []human.Column{{Header: "NAME"}, {Header: "SIZE", IsNumber: true}, {Header: "STATE"}, {Header: "PATH"}, {Header: "NOTE", IsProse: true}}
 	err := console.PrintListing(con, shares, "nothing is shared; p2pshare add PATH shares a file", columns, func(l control.Listed) (string, []string) {
-		forOthers = forOthers || (!l.Kept && !l.HeldBack)
+		forOthers = forOthers || (!l.Kept && !l.HeldBack && l.Standing != share.StandingSuspended)
 		hasMissing = hasMissing || l.State == string(share.StateMissing)
 		remarks := listShareRemarks(l, devices)
 		warning := marks.Add(l.Name)
@@ -235,7 +235,7 @@ func listShareRemarks(l control.Listed, devices human.Devices) (remarks []string
 
 // isHalted reports whether a share is not served for a reason of its own.
 func isHalted(s share.Standing) bool {
-	return s == share.StandingStopped || s == share.StandingExpired || s == share.StandingResting
+	return s == share.StandingSuspended || s == share.StandingStopped || s == share.StandingExpired || s == share.StandingResting
 }
 
 func scopeText(l control.Listed, devices human.Devices) string {
@@ -243,6 +243,8 @@ func scopeText(l control.Listed, devices human.Devices) string {
 	switch {
 	case l.HeldBack:
 		return "held back: from another closed network"
+	case l.Standing == share.StandingSuspended:
+		return "restricted under another path: p2pshare status"
 	case l.Kept && l.Owner != "":
 		return "only through its offers and links"
 	case l.Kept:

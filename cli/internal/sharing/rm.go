@@ -2,7 +2,8 @@ package sharing
 
 import (
 	"context"
-	"path/filepath"
+	"maps"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -46,7 +47,7 @@ data directory is connected to the DHT.`,
 			if all {
 				return connect.RunCommand(con, cmd, connect.NeedHome, newRemoveAllAttempt(con))
 			}
-			return connect.RunCommand(con, cmd, connect.NeedHome, newRemoveAttempt(con, args))
+			return connect.RunCommand(con, cmd, connect.NeedHome, newRemoveAttempt(con, args, false))
 		},
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "stop sharing all that p2pshare ls lists")
@@ -65,7 +66,7 @@ func newRemoveAllAttempt(con *console.Console) func(context.Context, *connect.Se
 		if len(paths) == 0 {
 			con.PrintNote("nothing is shared")
 		}
-		return newRemoveAttempt(con, paths)(ctx, use)
+		return newRemoveAttempt(con, paths, true)(ctx, use)
 	}
 }
 
@@ -74,10 +75,12 @@ func newRemoveAllAttempt(con *console.Console) func(context.Context, *connect.Se
 const rmHints = 10
 
 // newRemoveAttempt returns a function that stops sharing the arguments of rm. It reports errors and continues. If
-// the daemon stops, a second call continues with the remaining arguments.
-func newRemoveAttempt(con *console.Console, whats []string) func(context.Context, *connect.Session) error {
+// the daemon stops, a second call continues with the remaining arguments. With mayBeGone, an argument that is not shared is no
+// error, because it may have ended together with another spelling.
+func newRemoveAttempt(con *console.Console, whats []string, mayBeGone bool) func(context.Context, *connect.Session) error {
 	few := len(whats) <= rmHints
-	dirs := map[string]bool{} // paths of the removed directories
+	dirs := map[string]bool{}  // paths of the removed directories
+	paths := map[string]bool{} // of all removed shares
 	var inFolders []*control.Removed
 	return func(ctx context.Context, use *connect.Session) error {
 		remove := func(ctx context.Context, arg string) (removed []api.Event, _ error) {
@@ -87,6 +90,9 @@ func newRemoveAttempt(con *console.Console, whats []string) func(context.Context
 			}
 			path, _ := console.AbsolutePath(arg) // empty if no share can have this path
 			err = use.Remove(ctx, control.RemoveRequest{What: what, Path: path}, func(e api.Event) { removed = append(removed, e) })
+			if err != nil && mayBeGone && fault.Of(err).Kind == fault.KindNotShared {
+				return removed, nil
+			}
 			if err != nil && few {
 				err = addNotSharedHint(ctx, use, arg, err)
 			}
@@ -102,6 +108,9 @@ func newRemoveAttempt(con *console.Console, whats []string) func(context.Context
 			for _, e := range removed {
 				printRemoved(con, e)
 				r, ok := e.(*control.Removed)
+				if ok {
+					paths[r.Path] = true
+				}
 				if ok && console.IsDir(r.Path) {
 					dirs[r.Path] = true
 				}
@@ -122,7 +131,7 @@ func newRemoveAttempt(con *console.Console, whats []string) func(context.Context
 			}
 		}
 		noteSharesInside(ctx, con, use, dirs)
-		noteSharesAround(con, inFolders, dirs)
+		noteSharesAround(con, inFolders, paths)
 		return nil
 	}
 }
@@ -132,29 +141,32 @@ func noteSharesInside(ctx context.Context, con *console.Console, use *connect.Se
 	if len(dirs) == 0 || con.Quiet || con.JSON {
 		return
 	}
+	isBelow := share.NewBelowCheck(slices.Collect(maps.Keys(dirs)))
+	isInside := func(l control.Listed) bool { return l.State != string(share.StateMissing) && isBelow(l.Path) }
+
 	for l, err := range use.Shares(ctx) {
 		if err != nil { // the removal has succeeded all the same
 			return
 		}
-		dir := filepath.Dir(l.Path)
-		for !dirs[dir] && dir != filepath.Dir(dir) {
-			dir = filepath.Dir(dir)
-		}
 		canBeFound := l.Owner == "" && !l.Kept && !l.Download && !l.Scope.ByID
-		if dirs[dir] && canBeFound {
+		if canBeFound && isInside(l) {
 			con.PrintNote("%s was added separately, and is still shared; to end that: p2pshare rm %s", share.Escape(l.Name), fault.QuoteForShell(l.Path))
 		}
 	}
 }
 
 // noteSharesAround names the shared directories that still serve a removed share, except those that were removed too.
-func noteSharesAround(con *console.Console, removed []*control.Removed, removedDirs map[string]bool) {
+func noteSharesAround(con *console.Console, removed []*control.Removed, removedPaths map[string]bool) {
 	if con.JSON {
 		return
 	}
 	for _, r := range removed {
 		for _, dir := range *r.StillIn {
-			if !removedDirs[dir] {
+			switch {
+			case removedPaths[dir]:
+			case share.IsSamePlace(dir, r.Path):
+				con.PrintNote("%s is still shared as %s; to end that: p2pshare rm %s", share.Escape(string(r.Name)), con.TildePath(dir), fault.QuoteForShell(dir))
+			default:
 				con.PrintNote("%s is still shared as a part of %s; add that folder again with --exclude, or end its share: p2pshare rm %s",
 					share.Escape(string(r.Name)), con.TildePath(dir), fault.QuoteForShell(dir))
 			}

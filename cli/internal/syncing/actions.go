@@ -83,7 +83,7 @@ func (a *action) nameFolderInHint(ctx context.Context, err error) error {
 // findFolder returns the synced folder that contains the path, or nil if that is not known.
 func (a *action) findFolder(ctx context.Context) *control.SyncedDir {
 	for d, err := range a.use.Synced(ctx) {
-		if err == nil && console.IsWithin(a.path, d.Dir) {
+		if err == nil && share.Contains(d.Dir, a.path) {
 			return &d
 		}
 	}

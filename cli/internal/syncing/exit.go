@@ -78,7 +78,8 @@ func (o *singleSync) settleNamed(ctx context.Context, use *connect.Session, fold
 	return o.settleFolder(ctx, use, o.req.Dir)
 }
 
-// isAsRequested reports whether d is the named folder, and has the named patterns already.
+// isAsRequested reports whether d is the named folder, and has the named patterns already. A folder whose path has become a link
+// to the named one does not count, because the request records that move.
 func (o *singleSync) isAsRequested(d *control.SyncedDir) bool {
 	resolved, _ := filepath.EvalSymlinks(o.req.Dir) // a folder that has vanished is known by its path
 	isNamed := d.Dir == o.req.Dir || d.Dir == resolved

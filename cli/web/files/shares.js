@@ -70,6 +70,7 @@ const states = { shared: '', modified: t.changedSince, missing: t.goneSince }
  */
 function describeStanding({ standing, scope, download }) {
   if (standing === 'held_back') return t.heldBack
+  if (standing === 'suspended') return t.sharingSuspended
   if (standing === 'resting') return t.sharingRests
   if (standing === 'stopped') return t.sharingStopped
   return describeAudience(presentScope({ standing, scope: download ? { ...scope, unlisted: true } : scope }))

@@ -40,6 +40,19 @@ func (o Origins) LastPath() string {
 	return string(o.Versions[0].Path)
 }
 
+// Respell returns the oldest of the paths that lead to the same place as path, so that a folder has one second name.
+func (o Origins) Respell(path string) string {
+	isOther := map[string]bool{}
+	for _, v := range slices.Backward(o.Versions) {
+		earlier := string(v.Path)
+		if !isOther[earlier] && share.IsSamePlace(earlier, path) {
+			return earlier
+		}
+		isOther[earlier] = true
+	}
+	return path
+}
+
 // With returns the origins after a further version.
 func (o Origins) With(id content.ID, path string) Origins {
 	if o.Salt == "" {

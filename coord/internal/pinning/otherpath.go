@@ -131,18 +131,18 @@ func (r *replacer) findOtherFolder(ctx context.Context, last version) (_ *otherF
 	origins := r.pinner.origins.read(r.key())
 	path := r.pathForUser()
 	lastPath := origins.PathOf(last.ID)
-	isOtherPath := path != "" && lastPath != "" && path != lastPath
+	isOtherPath := path != "" && lastPath != "" && !share.IsSamePlace(path, lastPath)
 	if !isOtherPath || r.here.downloaded == last.ID {
 		return nil, own, nil
 	}
 	if !last.hasCopies && isMissing(lastPath) { // it will never get any
 		complete, found := FindLastComplete(r.versions(), r.pinner.self)
-		if found && origins.PathOf(complete.ID) == lastPath {
+		if found && share.IsSamePlace(origins.PathOf(complete.ID), lastPath) {
 			last = describeEarlier(complete, last)
 		}
 	}
-	other := &otherFolder{last, lastPath, origins.NameKept(last.Name, lastPath)}
-	b, err := r.client.Resolve(ctx, string(origins.NameKept(last.Name, path)), wire.ReadFresh)
+	other := &otherFolder{last, lastPath, origins.NameKept(last.Name, origins.Respell(lastPath))}
+	b, err := r.client.Resolve(ctx, string(origins.NameKept(last.Name, origins.Respell(path))), wire.ReadFresh)
 	if err == nil { // the two paths take turns
 		own, err = readBoundVersion(ctx, r.client, last.Name, b)
 		return other, own, err

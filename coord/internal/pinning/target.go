@@ -92,6 +92,9 @@ func (pn *Pinner) checkPinnable(sh share.Share) error {
 	if sh.HeldBack != "" {
 		return pn.restrictedShareError(share.Escape(string(sh.Name))+" belongs to another closed network", sh.Path)
 	}
+	if sh.SuspendedBy != "" {
+		return pn.restrictedShareError(share.Escape(string(sh.Name))+" has files that are restricted as "+share.Escape(sh.SuspendedBy), sh.Path)
+	}
 	if sh.Scope.To == "" && !sh.Scope.LANOnly {
 		return nil
 	}
@@ -138,13 +141,10 @@ func (h *pathRecord) leaveOutRestless(paths []share.Path) {
 
 // recordForPin records path as it is now. The caller must pass the result to finishRecord, also after an error.
 func (pn *Pinner) recordForPin(ctx context.Context, g report.Known, order Order, path string) (Target, pathRecord, error) {
-	var shared share.Share
-	found, _ := pn.cfg.Library.Lookup(path) // Make reports an error
-	if len(found) == 1 && found[0].Owner.IsZero() {
-		shared = found[0]
-		path = shared.Path
-	}
-	if err := pn.checkPinnable(shared); err != nil {
+	shared, _ := pn.records.Find(sharereport.Owner{}, pn.cfg.Library.PathOfShare(path)) // Make reports an error
+	strictest, _ := pn.cfg.Library.FindShareAt(path)
+	strictest.SuspendedBy = "" // the pin reads the path itself, with all of its rules
+	if err := pn.checkPinnable(strictest); err != nil {
 		return Target{}, pathRecord{}, err
 	}
 
@@ -167,6 +167,9 @@ func (pn *Pinner) recordForPin(ctx context.Context, g report.Known, order Order,
 	if err != nil {
 		return Target{}, here, err
 	}
+
+	here.path = now.Path // a download is pinned under the spelling of its record
+	pn.running.paths.Store(here.owner, here.path)
 
 	now.Name = cmp.Or(order.Target.Name, now.Name)
 	here.anew = now.ID != shared.ID

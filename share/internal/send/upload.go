@@ -58,6 +58,7 @@ func (of *Office) SaveUpload(address, dir, name string, in io.Reader, max int64)
 
 // restrictUpload is called before a file appears at path, because a watched directory would share it at once.
 func (of *Office) restrictUpload(path string) error {
+	of.Catalog.Spellings.Add(filepath.Dir(path))
 	private := catalog.Restriction{Scope: report.Scope{To: of.Node.ID()}, Cause: catalog.CauseDownload}
 	return disk.NoSpace(of.Catalog.RestrictPaths(private, []string{path}, nil))
 }

@@ -35,6 +35,10 @@ func (s *Shares) Add(sh share.Share, standing share.Standing, watch finding.Caus
 		s.single = append(s.single, finding.DamagedListing.About(name).Because(finding.Cause{Text: sh.Problems[0].Why}).Report(atPath))
 		return
 	}
+	if standing == share.StandingSuspended {
+		s.single = append(s.single, finding.ShareSuspended.About(name).Report(share.Values{"n": int64(1), "path": sh.Path, "other": share.Escape(sh.SuspendedBy)}))
+		return
+	}
 	if !sh.Owner.IsZero() || isHalted(standing) { // an offer, a link or a pin has a state of its own
 		return
 	}

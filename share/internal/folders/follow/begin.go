@@ -8,7 +8,6 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -46,7 +45,7 @@ func (fo *Follower) Begin(ctx context.Context, w names.What, dir string, o Optio
 // newRecord returns the record with which dir would follow w, or ErrRefused if w can't be followed.
 func (fo *Follower) newRecord(ctx context.Context, w names.What, dir string, peers []peer.AddrInfo) (f catalog.Followed, err error) {
 	f = catalog.Followed{
-		Dir:       disk.ResolveExistingLinks(dir), // so that it can't be followed twice, under different paths
+		Dir:       fo.Catalog.ReadRealPath(dir),
 		Name:      w.Name,
 		Publisher: w.Publisher,
 		Group:     w.Group,

@@ -28,11 +28,13 @@ func (k *followKind) checkCircle(c content.ID, publisher *listing.File) error {
 	f := k.record
 	wasNested := k.record.Nested
 	f.Nested = false
-	for r, err := range k.follower.Catalog.Shares() {
-		if err != nil {
-			return err
-		}
-		if r.Watch == nil || r.Kind != names.KindDir || (!disk.IsWithin(r.Path, f.Dir) && !disk.IsWithin(f.Dir, r.Path)) {
+	around, err := k.follower.Catalog.RecordsAround(f.Dir)
+	if err != nil {
+		return err
+	}
+
+	for _, r := range around {
+		if r.Watch == nil || r.Kind != names.KindDir {
 			continue
 		}
 		if err := k.checkShareForCircle(r, c, publisher, wasNested); err != nil {
@@ -76,7 +78,7 @@ type overlap struct {
 
 // openOverlap reads the listing of a share. The caller must close the field list.
 func (k *followKind) openOverlap(r catalog.Record) (o overlap, err error) {
-	o = overlap{share: r, entries: map[string]content.ID{}, followed: pathPrefix(r.Path, k.record.Dir), watched: pathPrefix(k.record.Dir, r.Path)}
+	o = overlap{share: r, entries: map[string]content.ID{}, followed: k.pathPrefix(r.Path, k.record.Dir), watched: k.pathPrefix(k.record.Dir, r.Path)}
 	o.list, err = k.follower.Listings.Open(r.ID)
 	if err != nil {
 		return o, err
@@ -94,12 +96,12 @@ func (k *followKind) openOverlap(r catalog.Record) (o overlap, err error) {
 }
 
 // pathPrefix returns the text with which the paths in inner begin in a listing of outer, or "" if inner is not below outer.
-func pathPrefix(outer, inner string) string {
-	rel, err := filepath.Rel(outer, inner)
-	if err != nil || rel == "." || !filepath.IsLocal(rel) {
+func (k *followKind) pathPrefix(outer, inner string) string {
+	found := k.follower.Catalog.Locate(outer, inner)
+	if len(found) == 0 || found[0] == "." {
 		return ""
 	}
-	return names.Normalize(filepath.ToSlash(rel)) + "/"
+	return names.Normalize(filepath.ToSlash(found[0])) + "/"
 }
 
 // pathInShare returns the path under which the share publishes the publisher's entry p, if it does.

@@ -186,7 +186,7 @@ func (fo *Follower) Changed() <-chan struct{} {
 // The caller holds mu.
 func (fo *Follower) findJob(dir string) *job {
 	for _, j := range fo.jobs {
-		if j.record.Dir == dir {
+		if fo.Catalog.IsSamePlace(j.record.Dir, dir) {
 			return j
 		}
 	}
@@ -216,8 +216,9 @@ func (fo *Follower) addJob(f catalog.Followed) (*job, error) {
 	defer fo.mu.Unlock()
 	for _, j := range fo.jobs {
 		r := j.record
+		isSame := fo.Catalog.IsSamePlace(r.Dir, f.Dir)
 		switch {
-		case r.Dir == f.Dir && hasSameSource(r, f):
+		case isSame && hasSameSource(r, f):
 			j.requested.refetch = true
 			j.setStatus(report.FollowUpdating, nil)
 			if len(f.Peers) > 0 {
@@ -225,9 +226,9 @@ func (fo *Follower) addJob(f catalog.Followed) (*job, error) {
 			}
 			j.wakeUp()
 			return j, nil
-		case r.Dir == f.Dir:
+		case isSame:
 			return nil, fmt.Errorf("%s already follows %s, stop that first: %w", names.Escape(f.Dir), names.Escape(string(r.Name)), report.ErrRefused)
-		case disk.IsWithin(r.Dir, f.Dir) || disk.IsWithin(f.Dir, r.Dir):
+		case fo.Catalog.Overlaps(r.Dir, f.Dir):
 			return nil, fmt.Errorf("%s and %s, which is followed already, can't contain each other: %w", names.Escape(f.Dir), names.Escape(r.Dir), report.ErrRefused)
 		}
 	}

@@ -126,10 +126,26 @@ func (fo *Follower) prepareDownload(f catalog.Followed, progress func(report.Pro
 		fo.Log.Debug("following a directory", "dir", f.Dir, "note", text)
 	}})
 	d.Seeds = saving.SeedsForUpdate(f.Dir)
-	share, _, err := fo.Catalog.ByPath(f.Dir)
+	share, _, err := fo.Catalog.StrictestShareAt(f.Dir)
 	d.Folder = f.Dir
 	d.IsUnserved = err != nil || (d.WillReshare() && isUnserved(&f, share))
 	return d
+}
+
+// takeOverRecord returns the share of a followed directory, or the zero value. It ends the record that an earlier download has made
+// under another spelling, because the update makes its own.
+func (fo *Follower) takeOverRecord(dir string) (catalog.Record, error) {
+	all, err := fo.Catalog.SharesAt(dir)
+	var found catalog.Record
+	for _, r := range all {
+		if !r.Own && r.Path != dir {
+			_, endErr := fo.Adder.End(r, report.StateRemoved)
+			err = errors.Join(err, endErr)
+		} else if found.Key == 0 || r.Own {
+			found = r
+		}
+	}
+	return found, err
 }
 
 // isUnserved reports whether the user has stopped sharing a followed directory, or publishes it as a share of their own.
@@ -206,8 +222,8 @@ func (k *followKind) SaveDir(ctx context.Context, c resolve.Candidate, list *lis
 	if k.slow != nil {
 		k.slow.scope = k.Scope
 	}
-	defer k.follower.Access.RecordArrival(f.Dir, k.Scope)()
-	k.share, _, err = k.follower.Catalog.ByPath(f.Dir)
+	defer k.follower.Access.RecordArrival(k.Catalog.Spellings.Find(f.Dir), k.Scope)()
+	k.share, err = k.follower.takeOverRecord(f.Dir)
 	if err != nil {
 		return err
 	}

@@ -30,14 +30,14 @@ type Handle struct {
 
 // Locate returns the folder that contains an absolute path, or ErrNotSynced.
 func (s *Syncer) Locate(path string) (_ Handle, err error) {
-	f := s.findFolder(func(f *folder) bool { return disk.IsWithin(path, f.dir) })
+	f := s.findFolder(func(f *folder) bool { return s.Catalog.Contains(f.dir, path) })
 	if f == nil {
 		f, err = s.findByDir(path)
 		if err != nil {
 			return Handle{}, err
 		}
 	}
-	local, err := filepath.Rel(f.dir, path)
+	local, err := filepath.Rel(s.Catalog.Spellings.Find(f.dir).Real(), s.Catalog.Spellings.Find(path).Real())
 	return Handle{s, f.dir, filepath.ToSlash(local), &f.store.history, f}, err
 }
 

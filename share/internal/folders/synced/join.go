@@ -48,7 +48,7 @@ func newRefusal(key, format string, args ...any) error {
 func (s *Syncer) CheckApart(dir string) error { return s.checkApartExcept(dir, nil) }
 
 func (s *Syncer) checkApartExcept(dir string, except *folder) error {
-	if f := s.findFolder(func(f *folder) bool { return f != except && (disk.IsWithin(dir, f.dir) || disk.IsWithin(f.dir, dir)) }); f != nil {
+	if f := s.findFolder(func(f *folder) bool { return f != except && s.Catalog.Overlaps(dir, f.dir) }); f != nil {
 		return newRefusal("sync.nested", "%s and %s, which is synced already, can't contain each other", names.Escape(dir), names.Escape(f.dir))
 	}
 	return nil
@@ -66,7 +66,7 @@ func (s *Syncer) CheckNew(dir string, exclude []string) error {
 		if err != nil {
 			return err
 		}
-		if disk.IsWithin(dir, f.Dir) || disk.IsWithin(f.Dir, dir) {
+		if s.Catalog.Overlaps(dir, f.Dir) {
 			return newRefusal("sync.nested", "%s and %s, which is followed, can't contain each other", names.Escape(dir), names.Escape(f.Dir))
 		}
 	}
@@ -92,7 +92,8 @@ func (s *Syncer) Begin(dir string, exclude []string) (changedPatterns bool, err 
 	s.editing.Lock()
 	defer s.editing.Unlock()
 	f, err := s.findByDir(dir)
-	if errors.Is(err, report.ErrNotSynced) {
+	hasMoved := err == nil && f.dir != dir && s.findMovedTo(dir) == f // its old path has become a link
+	if errors.Is(err, report.ErrNotSynced) || hasMoved {
 		return false, s.beginFolder(dir, exclude)
 	} else if err != nil {
 		return false, err

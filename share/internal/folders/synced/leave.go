@@ -43,7 +43,7 @@ func (s *Syncer) Stop(ctx context.Context, dir string) (report.Synced, error) {
 	if last.Err == errStoredByLater || !f.lacksOwnJournal() {
 		s.removeJournalInHome(f.id)
 	}
-	return last, s.forgetFolder(f.id, dir)
+	return last, s.forgetFolder(f.id, f.dir)
 }
 
 // lacksOwnJournal reports whether the folder has files but no journal, as after a full disk. The journal in the data directory must

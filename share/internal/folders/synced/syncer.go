@@ -216,7 +216,7 @@ func (s *Syncer) findFolder(match func(*folder) bool) *folder {
 
 // findByDir returns the folder at dir, or ErrNotSynced. If its record can't be loaded, the error is ErrRefused.
 func (s *Syncer) findByDir(dir string) (*folder, error) {
-	if f := s.findFolder(func(f *folder) bool { return f.dir == dir }); f != nil {
+	if f := s.findFolder(func(f *folder) bool { return s.Catalog.IsSamePlace(f.dir, dir) }); f != nil {
 		return f, nil
 	}
 	if u, ok := s.findUnloaded(dir); ok {

@@ -86,7 +86,12 @@ func (in *Interpreter) findAtPath(path string) ([]catalog.Record, error) {
 	if !filepath.IsAbs(path) {
 		return nil, nil
 	}
-	r, ok, err := in.Catalog.RowAt(in.Catalog.SpellPath(filepath.Clean(path)))
+	path = filepath.Clean(path)
+	if r, _, _ := in.Catalog.RowAt(path); r.Path != path { // otherwise its disk need not respond; RowOfPlace reports the error
+		in.Catalog.ReadSpellings(path)
+	}
+
+	r, ok, err := in.Catalog.RowOfPlace(path)
 	if !ok {
 		return nil, err
 	}

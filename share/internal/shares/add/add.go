@@ -50,9 +50,19 @@ type Options struct {
 // Add shares the file or directory at path; see Library.Add of package share.
 func (ad *Adder) Add(ctx context.Context, path string, o Options) (report.Share, error) {
 	o.Lstat = nil
+	ad.readSpellings(path)
 	job := &addJob{adder: ad, path: path, options: o.readExclusionsFor(path)}
 	s, _, err := job.addPathForUser(ctx)
 	return s, err
+}
+
+// readSpellings calls Catalog.ReadSpellings for paths that may be relative.
+func (ad *Adder) readSpellings(paths ...string) {
+	absolute := make([]string, len(paths))
+	for i, path := range paths {
+		absolute[i], _ = filepath.Abs(path) // the job reports the error
+	}
+	ad.Catalog.ReadSpellings(absolute...)
 }
 
 // readExclusionsFor returns o with patterns in place of the paths in Exclude.
@@ -77,13 +87,17 @@ func (a *addJob) addPathForUser(ctx context.Context) (_ report.Share, unchangedK
 		return report.Share{}, 0, err
 	}
 
-	a.path = a.adder.Catalog.SpellPath(a.path)
+	typed := a.path
+	a.chooseSpelling()
 	holder, isNameTaken := a.adder.FindNameHolder(a.path, a.options)
 	a, s, err := a.runWithRetries(ctx)
 	if err != nil {
 		return s, 0, err
 	}
 
+	if err := a.replaceOtherSpellings(s, typed); err != nil {
+		a.warnf("", "it may still be shared under another path: %v", err)
+	}
 	if isNameTaken {
 		a.warnf("add.name_taken", "the name %s now means %s, and no longer %s; --name gives it another name",
 			names.Escape(string(s.Name)), names.Escape(s.Path), names.Escape(holder.Path))
@@ -278,6 +292,10 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 		return report.Share{}, err
 	}
 
+	if a.updatedKey != 0 {
+		s.SuspendedBy = a.previous.SuspendedBy
+	}
+
 	a.isDir = info.IsDir()
 	if err := a.loadRestrictions(); err != nil {
 		return report.Share{}, err
@@ -421,6 +439,9 @@ func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.Fil
 		s.Scope.Unlisted = true
 		s.Mirrors = nil // remove the mirrors, because they have the previous content
 	}
+	if err == nil && a.isDir {
+		err = a.storeMoreInherited(a.key)
+	}
 	if err == nil {
 		r := catalog.Record{Share: s, Watch: a.watch, How: a.optionsToRecord(s), Key: a.key, Instead: a.updatedKey, InsteadSeq: a.seq}
 		err = a.adder.Publisher.Publish(old, r, a.batch...)
@@ -461,9 +482,13 @@ func (a *addJob) keepPreviousShare(s report.Share) (report.Share, error) {
 	a.progress.Flush()
 
 	old := a.previous
+	if err := a.storeMoreInherited(old.Key); err != nil {
+		return report.Share{}, err
+	}
+
 	a.problemsChanged = !slices.Equal(old.Problems, s.Problems) || old.ProblemCount != s.ProblemCount
 	watched := a.watch != nil && old.Watch != nil // false if this is the refresh of a share that is not watched
-	isRecordCurrent := !a.problemsChanged && !a.isFirstRefreshAfterUpgrade() && a.hasRecordedExclusions(old.HowAdded())
+	isRecordCurrent := !a.problemsChanged && !a.isFirstRefreshAfterUpgrade() && a.hasRecordedWalk(old.HowAdded())
 	if isRecordCurrent && (!watched || hasSameSurroundings(old.Watch, a.watch)) {
 		return old.Share, nil
 	}
@@ -474,7 +499,7 @@ func (a *addJob) keepPreviousShare(s report.Share) (report.Share, error) {
 		r.ProblemCount = s.ProblemCount
 		if how := r.HowAdded(); how != nil {
 			how.ByPlace = true
-			a.recordExclusions(how)
+			a.recordWalk(how)
 		}
 		if watched && r.Watch != nil {
 			r.Watch.Disk = a.watch.Disk

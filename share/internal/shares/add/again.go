@@ -48,6 +48,9 @@ func (a *addJob) republishUnchanged(ctx context.Context, s report.Share, info fs
 	if a.updatedKey != 0 || !a.owner.IsZero() {
 		return a.keepPreviousShare(s)
 	}
+	if err := a.storeMoreInherited(old.Key); err != nil {
+		return report.Share{}, err
+	}
 	r := catalog.Record{Share: s, Stage: catalog.StageLive, Watch: a.watch, How: a.optionsToRecord(s), Key: old.Key}
 	s, err := ad.Publisher.Republish(r, old)
 	if err != nil {

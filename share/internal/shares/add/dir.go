@@ -140,6 +140,9 @@ func (a *addJob) hashTreeIntoListing(ctx context.Context, s *report.Share, root 
 		return err
 	}
 
+	if a.watch != nil {
+		a.recordWalk(&a.watch.HowAdded)
+	}
 	a.warnOfFindings()
 	return nil
 }

@@ -2,8 +2,10 @@ package add
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/store/exclusion"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -16,7 +18,7 @@ func (ad *Adder) End(r catalog.Record, why report.State) (done bool, err error) 
 		r.Term = report.Term{} // so that the publisher finds the keys that it has announced
 	}
 	done, err = ad.Publisher.Retire(r, func() error {
-		if err := errors.Join(ad.Access.KeepRestriction(recorded), ad.rememberExclusion(recorded)); err != nil {
+		if err := errors.Join(ad.Access.KeepRestriction(recorded), exclusion.RememberEnd(ad.Catalog, recorded)); err != nil {
 			return err // keep the share: its restriction was not stored, so a watched directory could publish its files to everybody
 		}
 		return ad.Remove(r.Key)
@@ -34,6 +36,11 @@ func (ad *Adder) End(r catalog.Record, why report.State) (done bool, err error) 
 
 // EndRows removes all records of the paths that these rows stand for, and returns the removed rows. It stops at the first error.
 func (ad *Adder) EndRows(rows []catalog.Record) (removed []report.Share, _ error) {
+	rows, err := ad.addRepeatedShares(rows)
+	if err != nil {
+		return nil, err
+	}
+
 	for _, row := range rows {
 		done, err := ad.endRow(row)
 		if done {
@@ -46,11 +53,34 @@ func (ad *Adder) EndRows(rows []catalog.Record) (removed []report.Share, _ error
 	return removed, nil
 }
 
+// addRepeatedShares adds the shares that have the place and the name of a row, as releases up to 0.5.0 made them. A suspended row
+// ends alone, because the other share is the one that the user has meant.
+func (ad *Adder) addRepeatedShares(rows []catalog.Record) ([]catalog.Record, error) {
+	for _, row := range rows {
+		others, err := ad.Catalog.SharesAt(row.Path)
+		if err != nil {
+			return nil, err
+		}
+
+		for _, other := range others {
+			isRepeated := other.Path != row.Path && other.Name == row.Name && row.Owner.IsZero() && row.SuspendedBy == ""
+			if isRepeated && !slices.ContainsFunc(rows, func(r catalog.Record) bool { return r.Path == other.Path }) {
+				rows = append(rows, other)
+			}
+		}
+	}
+	return rows, nil
+}
+
 // endRow removes the records of a path. An offer keeps its record if the row is one for other people.
 func (ad *Adder) endRow(row catalog.Record) (done bool, err error) {
-	owned, err := ad.Catalog.OwnedAt(row.Path)
-	if err != nil {
-		return false, err
+	var owned []catalog.Record
+	for _, path := range ad.Catalog.ListNamesakes(row.Path) {
+		more, err := ad.Catalog.OwnedAt(path)
+		if err != nil {
+			return false, err
+		}
+		owned = append(owned, more...)
 	}
 
 	for _, r := range owned {

@@ -2,20 +2,14 @@ package add
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
 
-	"github.com/p2pshare/p2pshare/share/internal/store/access"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/exclusion"
-	"github.com/p2pshare/p2pshare/share/internal/system/disk"
-	"github.com/p2pshare/p2pshare/share/names"
-	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // This file connects a job with package exclusion, which decides what stays out of its directory.
@@ -32,7 +26,10 @@ func (a *addJob) loadExclusions() (err error) {
 	q := exclusion.Query{Dir: a.path}
 	isNewShare := a.owner.IsZero() && a.updatedKey == 0
 	if !isNewShare {
-		q.Kept = listInherited(a.previous)
+		q.Kept, err = a.adder.loadInherited(a.previous)
+		if err != nil {
+			return err
+		}
 	}
 
 	isComparison := !a.owner.IsZero() && a.updatedKey != 0 // it asks whether the user has changed a file, not a rule
@@ -46,6 +43,7 @@ func (a *addJob) loadExclusions() (err error) {
 		if err != nil {
 			return err
 		}
+		q.Refreshed = a.updatedKey
 		q.Own = &catalog.Exclusion{Dir: a.path, Patterns: a.options.Exclude, Places: earlier.Places}
 		a.places = exclusion.UpdatePlaces(*q.Own)
 		q.Own.Places = a.places
@@ -54,8 +52,13 @@ func (a *addJob) loadExclusions() (err error) {
 	return err
 }
 
-// listInherited returns the exclusions of other shares under which r was made.
-func listInherited(r catalog.Record) []catalog.Exclusion {
+// loadInherited returns the exclusions of other shares under which r was made.
+func (ad *Adder) loadInherited(r catalog.Record) ([]catalog.Exclusion, error) {
+	more, err := ad.Catalog.MoreInherited(r.Key)
+	return slices.Concat(listInheritedInRecord(r), more), err
+}
+
+func listInheritedInRecord(r catalog.Record) []catalog.Exclusion {
 	how := r.HowAdded()
 	switch {
 	case how == nil:
@@ -66,28 +69,37 @@ func listInherited(r catalog.Record) []catalog.Exclusion {
 	return how.Inherited
 }
 
-// FindOwnExclusion returns what the share of dir excludes, or what its last one has excluded.
+// FindOwnExclusion returns what the shares of the place dir exclude, or what its last ones have excluded.
 func (ad *Adder) FindOwnExclusion(dir string) (catalog.Exclusion, error) {
-	r, _, err := ad.Catalog.ByPath(dir)
-	if e, ok := exclusion.OfShare(r); ok || err != nil {
-		return e, err
+	var present, ended []catalog.Exclusion
+	for _, spelled := range ad.Catalog.ListSpellings(dir) {
+		r, _, err := ad.Catalog.ByPath(spelled)
+		if err != nil {
+			return catalog.Exclusion{}, err
+		}
+		if e, ok := exclusion.OfShare(r); ok {
+			present = append(present, e)
+			continue
+		}
+
+		e, _ := ad.Catalog.LastExclusionUnder(spelled) // a damaged record counts as none
+		ended = append(ended, e)
 	}
 
-	ended, err := ad.Catalog.LastExclusionsAround(dir)
-	for _, e := range ended {
-		if e.Dir == dir {
-			return e, nil
-		}
+	if len(present) == 0 {
+		return joinExclusions(dir, ended), nil
 	}
-	return catalog.Exclusion{}, err
+	return joinExclusions(dir, present), nil
 }
 
-// rememberExclusion is called before r ends, because release 0.4.0 may have added it.
-func (ad *Adder) rememberExclusion(r catalog.Record) error {
-	if e, _ := exclusion.OfShare(r); len(e.Patterns) > 0 {
-		return ad.Catalog.RememberExclusion(e)
+func joinExclusions(dir string, list []catalog.Exclusion) catalog.Exclusion {
+	all := catalog.Exclusion{Dir: dir}
+	for _, e := range list {
+		isRepeated := func(pattern string) bool { return slices.Contains(all.Patterns, pattern) }
+		all.Patterns = append(all.Patterns, slices.DeleteFunc(slices.Clone(e.Patterns), isRepeated)...)
+		all.Places = append(all.Places, e.Places...)
 	}
-	return nil
+	return all
 }
 
 // rememberOwnExclusion is called when the job has published its share.
@@ -97,7 +109,7 @@ func (a *addJob) rememberOwnExclusion() {
 	switch {
 	case !a.isDir:
 	case len(a.options.Exclude) > 0:
-		err = c.RememberExclusion(catalog.Exclusion{Dir: a.path, Patterns: a.options.Exclude, Places: a.places})
+		err = c.RememberExclusion(a.describeOwnExclusion())
 	default:
 		err = c.ForgetExclusion(a.path)
 	}
@@ -107,15 +119,39 @@ func (a *addJob) rememberOwnExclusion() {
 	}
 }
 
-// hasRecordedExclusions reports whether how has the exclusions that the job has found.
-func (a *addJob) hasRecordedExclusions(how *catalog.HowAdded) bool {
-	return how == nil || (slices.Equal(how.Places, a.places) && reflect.DeepEqual(how.Inherited, a.rules.ListInherited()))
+func (a *addJob) describeOwnExclusion() catalog.Exclusion {
+	return exclusion.WithMark(catalog.Exclusion{Dir: a.path, Patterns: a.options.Exclude, Places: a.places})
 }
 
-func (a *addJob) recordExclusions(how *catalog.HowAdded) {
+// hasRecordedWalk reports whether recordWalk would leave how as it is.
+func (a *addJob) hasRecordedWalk(how *catalog.HowAdded) bool {
+	if how == nil {
+		return true
+	}
+	now := *how
+	a.recordWalk(&now)
+	return reflect.DeepEqual(now, *how)
+}
+
+// recordWalk stores the exclusions that the job has applied, and the links that it has found.
+func (a *addJob) recordWalk(how *catalog.HowAdded) {
 	how.Places = a.places
-	how.Inherited = a.rules.ListInherited()
+	how.Inherited, _ = a.splitInherited()
 	how.ExcludedByShare = nil
+	how.Links = a.listLinksToRecord()
+}
+
+// splitInherited returns the applied exclusions for the record itself, and those for Catalog.SetMoreInherited.
+func (a *addJob) splitInherited() (first, more []catalog.Exclusion) {
+	all := a.rules.ListInherited()
+	count := min(len(all), catalog.InheritedInRecord)
+	return all[:count], all[count:]
+}
+
+// storeMoreInherited must be called before the result of recordWalk is stored under a key.
+func (a *addJob) storeMoreInherited(key catalog.Key) error {
+	_, more := a.splitInherited()
+	return a.adder.Catalog.SetMoreInherited(key, more)
 }
 
 // warnOfFindings is called after a complete walk.
@@ -138,96 +174,4 @@ func (a *addJob) notePrivateDownload(path string, r catalog.Restriction) {
 	info, err := os.Stat(path)
 	local := strings.TrimPrefix(strings.TrimPrefix(path, a.path), string(filepath.Separator))
 	a.findings.NotePrivateDownload(filepath.ToSlash(local), err == nil && info.IsDir())
-}
-
-// applyExclusionsToOthers takes what the share of the job excludes out of the shares, offers and links at, above and below it.
-// A pin keeps its version.
-func (a *addJob) applyExclusionsToOthers(ctx context.Context) {
-	hasRules := len(a.options.Exclude) > 0 || (a.ignores != nil && len(a.ignores.Sizes) > 0)
-	if !a.isDir || !hasRules {
-		return
-	}
-
-	around, err := a.adder.Catalog.RecordsAround(a.path)
-	for _, r := range around {
-		isOwn := r.Owner.IsZero() && r.Path == a.path
-		if isOwn || r.Kind != names.KindDir || r.HowAdded() == nil || access.HasFixedListing(r) {
-			continue
-		}
-		err = errors.Join(err, a.adder.retryWithRecord(ctx, r.Owner, r.Path, func(r catalog.Record) error { return a.applyExclusionsTo(ctx, r) }))
-	}
-	if err != nil {
-		a.warnf("", "other shares, offers and links may still have the excluded files: %v", err)
-	}
-}
-
-// applyExclusionsTo adds no file to r, and reads none.
-func (a *addJob) applyExclusionsTo(ctx context.Context, r catalog.Record) error {
-	if isMissing(r.Path) {
-		return nil
-	}
-	ad := a.adder
-	other := ad.newJobOf(r)
-	if err := other.loadExclusions(); err != nil {
-		return err
-	}
-
-	taken, err := other.listExcludedEntries(ctx)
-	if err != nil {
-		return err
-	}
-	if r.Owner.Kind == report.OwnerLink { // a link reads by content ID, so it would still serve an excluded file that has moved
-		taken = append(taken, ad.listMissingFiles(r)...)
-	}
-
-	left := r.Files
-	err = ad.publishWithoutEntries(ctx, r, taken, true, func(part *catalog.Record) { left = part.Files })
-	if err != nil {
-		return err
-	}
-
-	if left < r.Files {
-		kind := cmp.Or(string(r.Owner.Kind), "share")
-		a.warnf("", "the %s of %s now has only %d of its %s", kind, names.Escape(r.Path), left, report.Count(int(r.Files), "file"))
-	}
-	if other.hasRecordedExclusions(r.HowAdded()) {
-		return nil
-	}
-	return ad.Catalog.Amend(r.Key, func(now *catalog.Record) { other.recordExclusions(now.HowAdded()) })
-}
-
-func (ad *Adder) listMissingFiles(r catalog.Record) (paths []string) {
-	for path := range ad.filesAt(r.Key, r.Path) {
-		if isMissing(path) {
-			paths = append(paths, path)
-		}
-	}
-	return paths
-}
-
-func isMissing(path string) bool {
-	_, err := os.Stat(path)
-	return errors.Is(err, os.ErrNotExist)
-}
-
-// newJobOf returns a job that walks the directory of r as the next version of r would.
-func (ad *Adder) newJobOf(r catalog.Record) *addJob {
-	o, _ := OptionsOf(r)
-	a := &addJob{adder: ad, path: r.Path, options: o, previous: r, ownership: ownership{owner: r.Owner}}
-	if r.Owner.IsZero() {
-		a.updatedKey = r.Key
-	}
-	return a
-}
-
-// listExcludedEntries returns the absolute paths of the entries that a.previous has, and that a walk leaves out now.
-func (a *addJob) listExcludedEntries(ctx context.Context) (paths []string, _ error) {
-	err := a.walkQuietly(ctx, func(w *disk.Walker) {
-		w.Omitted = func(local string) {
-			if path := filepath.Join(a.path, filepath.FromSlash(local)); a.adder.hasPath(a.previous.Key, path) {
-				paths = append(paths, path)
-			}
-		}
-	})
-	return paths, err
 }

@@ -89,6 +89,24 @@ func (a *addJob) reviseLinks(old *listing.File) map[string]string {
 	return found
 }
 
+// recordedLinksMax is the length of catalog.HowAdded.Links. A directory with more links is walked whole for a rule inside it.
+const recordedLinksMax = 100
+
+// listLinksToRecord returns catalog.HowAdded.Links. After a scan of some files, it may include links that are gone.
+func (a *addJob) listLinksToRecord() []string {
+	paths := []string{}
+	if a.limits != nil {
+		paths = slices.Clone(a.previous.Watch.Links)
+	}
+	if paths == nil || len(paths)+len(a.links) > recordedLinksMax {
+		return nil
+	}
+
+	paths = slices.AppendSeq(paths, maps.Keys(a.links))
+	slices.Sort(paths)
+	return slices.Compact(paths)
+}
+
 // keepPreviousLinks keeps the links at and below a path that can't be read now.
 func (a *addJob) keepPreviousLinks(l disk.UnreadableEntry) {
 	for _, link := range a.previousListing.links {

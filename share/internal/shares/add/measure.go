@@ -105,6 +105,9 @@ func (a *addJob) newWalker(root *os.Root) (*disk.Walker, error) {
 		},
 	}
 	w.Inherited = a.rules.ForWalk(&a.findings)
+	if a.owner.Kind != report.OwnerPin { // a pin must keep what its links show
+		w.LinkToHidden = a.findings.NoteLinkToHidden
+	}
 	if a.only != nil {
 		w.Includes = a.only.Has
 	}

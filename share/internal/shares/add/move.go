@@ -12,8 +12,13 @@ import (
 // has other content than old, because the user has never chosen to share the other content. It returns catalog.ErrReplaced if
 // path is shared already. The caller removes old.
 func (ad *Adder) AddMoved(ctx context.Context, old catalog.Record, path string) (report.Share, error) {
+	if old.SuspendedBy != "" {
+		return report.Share{}, fmt.Errorf("it is suspended: %w", report.ErrRefused)
+	}
+
 	o, _ := OptionsOf(old) // if the options are unknown and matter, the content differs
 	o.MovedFrom = old.Path
+	ad.Catalog.Spellings.Add(path)
 	s, _, err := (&addJob{adder: ad, path: path, options: o, movedID: old.ID}).addPathForUser(ctx)
 	return s, err
 }

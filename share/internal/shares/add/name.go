@@ -27,7 +27,7 @@ func (ad *Adder) FindNameHolder(path string, o Options) (holder report.Share, fo
 		return holder, false
 	}
 	holder = newest.Share
-	return holder, holder.Path != o.MovedFrom && holder.Path != path && holder.Path != ad.Catalog.SpellPath(path)
+	return holder, holder.Path != o.MovedFrom && !ad.Catalog.IsSamePlace(holder.Path, path)
 }
 
 // stopWatching keeps a share that has lost its name as it is, because its next version would take the name back.

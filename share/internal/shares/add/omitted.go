@@ -20,7 +20,10 @@ func (ad *Adder) ListOmitted(ctx context.Context, r catalog.Record) ([]string, e
 	a := ad.newJobOf(r)
 	_, hasOptions := OptionsOf(r)
 	a.options.Hidden = a.options.Hidden || !hasOptions
-	applied := listInherited(r)
+	applied, err := ad.loadInherited(r)
+	if err != nil {
+		return nil, err
+	}
 	if own, ok := exclusion.OfShare(r); ok {
 		applied = append(applied, own)
 	}
@@ -32,7 +35,7 @@ func (ad *Adder) ListOmitted(ctx context.Context, r catalog.Record) ([]string, e
 			omitted[local] = true
 		}
 	}
-	err := a.walkQuietly(ctx, func(w *disk.Walker) {
+	err = a.walkQuietly(ctx, func(w *disk.Walker) {
 		w.Omitted = omit
 		if hasOptions { // it has its own list of problems
 			return

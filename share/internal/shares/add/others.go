@@ -2,6 +2,7 @@ package add
 
 import (
 	"context"
+	"iter"
 	"slices"
 	"sync"
 
@@ -15,19 +16,29 @@ type otherRecords struct {
 	keys map[string][]catalog.Key // by their paths
 }
 
-// listRecordsAbove returns the keys of the records that may have the file at path.
-func (a *addJob) listRecordsAbove(path string) []catalog.Key {
+// iterateRecordsAbove yields the keys of the records that may have the file at path, each with its spelling of that path.
+func (a *addJob) iterateRecordsAbove(path string) iter.Seq2[catalog.Key, string] {
 	a.others.once.Do(func() {
 		a.others.keys, _ = a.adder.Catalog.KeysAround(a.path) // after an error, the files are read
 	})
-	if len(a.others.keys) == 0 {
-		return nil
+
+	return func(yield func(catalog.Key, string) bool) {
+		if len(a.others.keys) == 0 {
+			return
+		}
+		for _, spelled := range a.adder.Catalog.ListSpellings(path) {
+			keys := slices.Clone(a.others.keys[spelled])
+			for dir := range parentDirs(spelled) {
+				keys = append(keys, a.others.keys[dir]...)
+			}
+
+			for _, key := range keys {
+				if !yield(key, spelled) {
+					return
+				}
+			}
+		}
 	}
-	keys := slices.Clone(a.others.keys[path])
-	for dir := range parentDirs(path) {
-		keys = append(keys, a.others.keys[dir]...)
-	}
-	return keys
 }
 
 // findHashInOtherRecords spares a second command from reading a file again. If any record doubts the file, it must be read.
@@ -37,8 +48,8 @@ func (a *addJob) findHashInOtherRecords(ctx context.Context, path string, now di
 	}
 	h := catalog.HashedFile{Path: path, Record: catalog.FileRecord{Identity: now}, Watched: a.watch != nil}
 	var source catalog.Key
-	for _, key := range a.listRecordsAbove(path) {
-		was, has, err := a.adder.Catalog.File(key, path)
+	for key, spelled := range a.iterateRecordsAbove(path) {
+		was, has, err := a.adder.Catalog.File(key, spelled)
 		if err != nil {
 			return h, false, err
 		}

@@ -63,7 +63,7 @@ func (ad *Adder) newOwnedJob(q Request) (*addJob, error) {
 	if err != nil {
 		return nil, err
 	}
-	shared, _, err := ad.Catalog.ByPath(q.Path)
+	shared, _, err := ad.Catalog.ByPath(ad.Catalog.PathOfShare(q.Path))
 	if err != nil {
 		return nil, err
 	}
@@ -165,6 +165,11 @@ func (ad *Adder) publishCopy(from catalog.Record, s report.Share, lists []catalo
 	if err != nil {
 		return err
 	}
+	more, err := ad.Catalog.MoreInherited(from.Key)
+	if err := errors.Join(err, ad.Catalog.SetMoreInherited(r.Key, more)); err != nil {
+		return errors.Join(err, ad.Remove(r.Key))
+	}
+
 	a := &addJob{adder: ad, key: r.Key, batch: lists}
 	for f, err := range ad.Catalog.FilesOfShare(from.Key) {
 		isNeeded := f.ID == s.ID || f.ID == s.Attrs

@@ -15,6 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/store/access"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/listing"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -25,7 +26,8 @@ import (
 // selection says which entries a part keeps.
 type selection struct {
 	drops        func(p names.Path, isDir bool) bool
-	keepsEmptied bool // a directory that loses all of its entries stays as an empty one
+	keepsEmptied bool       // a directory that loses all of its entries stays as an empty one
+	within       names.Path // the directory that has all dropped entries; empty: the top
 }
 
 // replacedTries is how often a part is made if its directory gets a new version meanwhile.
@@ -58,15 +60,13 @@ func (a *addJob) takeOutOfWiderDirs(ctx context.Context, s report.Share) {
 	if !isForFewerOrEnds(*s.ScopeOfCopies()) || ad.Access.IsPrivate(s.Scope) {
 		return
 	}
-	for dir := range parentDirs(s.Path) {
-		owned, err := ad.Catalog.OwnedAt(dir)
-		err = errors.Join(err, a.takeOutIfWider(ctx, report.Owner{}, dir, s))
-		for _, r := range owned {
-			err = errors.Join(err, a.takeOutIfWider(ctx, r.Owner, dir, s))
-		}
-		if err != nil { // the caller warns that the directory still has it
-			ad.Log.Warn("taking a restricted path out of its shared folder failed", "path", s.Path, "err", err)
-		}
+
+	above, err := ad.Catalog.RecordsAbove(s.Path)
+	for _, r := range above {
+		err = errors.Join(err, a.takeOutIfWider(ctx, r.Owner, r.Path, s))
+	}
+	if err != nil { // the caller warns that the directory still has it
+		ad.Log.Warn("taking a restricted path out of its shared folder failed", "path", s.Path, "err", err)
 	}
 }
 
@@ -96,15 +96,14 @@ func (a *addJob) takeOutIfWider(ctx context.Context, owner report.Owner, dir str
 
 // listPathsTo returns the paths under which the directory r has the share inner, or files of it. Links give a file further paths.
 func (ad *Adder) listPathsTo(r catalog.Record, inner report.Share) (paths []string, _ error) {
-	if ad.hasPath(r.Key, inner.Path) {
-		paths = append(paths, inner.Path)
+	var whole []string
+	for _, local := range ad.Catalog.Locate(r.Path, inner.Path) {
+		if path := filepath.Join(r.Path, local); ad.hasPath(r.Key, path) {
+			whole = append(whole, path)
+		}
 	}
 
-	type file struct {
-		id    content.ID
-		inode uint64
-	}
-	isInner := map[file]bool{}
+	inodes := map[content.ID]map[uint64]bool{}
 	shared, _, err := ad.Catalog.ByPath(inner.Path)
 	if err != nil {
 		return nil, err
@@ -113,26 +112,33 @@ func (ad *Adder) listPathsTo(r catalog.Record, inner report.Share) (paths []stri
 		if err != nil {
 			return nil, err
 		}
-		isInner[file{f.ID, f.Identity.Ino}] = f.Identity.Ino != 0
+		if inodes[f.ID] == nil {
+			inodes[f.ID] = map[uint64]bool{}
+		}
+		inodes[f.ID][f.Identity.Ino] = f.Identity.Ino != 0
 	}
 
-	isBelow := func(dir, path string) bool { return strings.HasPrefix(path+separator, dir+separator) }
-	for f, err := range ad.Catalog.FilesOfShare(r.Key) {
+	for id, isInner := range inodes {
+		equal, err := ad.Catalog.AllFiles(id)
 		if err != nil {
 			return nil, err
 		}
-		if isInner[file{f.ID, f.Identity.Ino}] && isBelow(r.Path, f.Path) && !isBelow(inner.Path, f.Path) {
-			paths = append(paths, f.Path)
+		for _, f := range equal {
+			contains := func(dir string) bool { return disk.IsWithin(f.Path, dir) }
+			isInOuter := f.Share == r.Key && isInner[f.Identity.Ino] && contains(r.Path)
+			if isInOuter && !slices.ContainsFunc(whole, contains) {
+				paths = append(paths, f.Path)
+			}
 		}
 	}
-	return paths, nil
-}
 
-const separator = string(filepath.Separator)
+	slices.Sort(paths)
+	return append(whole, paths...), nil
+}
 
 // publishWithout publishes a new version of the directory old, which lacks the share inner. paths is a result of listPathsTo.
 func (ad *Adder) publishWithout(ctx context.Context, old catalog.Record, inner report.Share, paths []string) error {
-	local, err := filepath.Rel(old.Path, inner.Path)
+	local, err := filepath.Rel(old.Path, paths[0])
 	if err != nil {
 		return err
 	}
@@ -143,7 +149,7 @@ func (ad *Adder) publishWithout(ctx context.Context, old catalog.Record, inner r
 	return ad.publishWithoutEntries(ctx, old, paths, keepsEmptied, func(part *catalog.Record) {
 		part.Problems = problems.First
 		part.ProblemCount = problems.Count
-		ad.rememberLeftOut(inner.Path)
+		ad.rememberLeftOut(ad.Catalog.Spellings.Find(inner.Path).Real())
 	})
 }
 
@@ -175,7 +181,7 @@ func (ad *Adder) publishWithoutEntries(ctx context.Context, old catalog.Record, 
 		}
 		return p != ""
 	}
-	return ad.makePart(ctx, old.Share, selection{drops, keepsEmptied}, func(part report.Share, lists []catalog.HashedFile) error {
+	return ad.makePart(ctx, old.Share, selection{drops, keepsEmptied, findCommonParent(isTaken)}, func(part report.Share, lists []catalog.HashedFile) error {
 		r := old
 		r.Share = part
 		complete(&r)
@@ -191,7 +197,7 @@ func (ad *Adder) makePart(ctx context.Context, s report.Share, chosen selection,
 		return err
 	}
 	defer whole.Close()
-	cut, err := planCut(whole.Entries(), chosen)
+	cut, err := planCut(whole.EntriesBelow(chosen.within), chosen)
 	if err != nil || len(cut.dropped) == 0 {
 		return err
 	}
@@ -307,4 +313,14 @@ func planCut(entries iter.Seq2[names.Entry, error], chosen selection) (cut listi
 func parentOf(p names.Path) names.Path {
 	dir, _ := path.Split(string(p))
 	return names.Path(strings.TrimSuffix(dir, "/"))
+}
+
+// findCommonParent returns the innermost directory above all paths, or "" for the top.
+func findCommonParent(paths map[names.Path]bool) names.Path {
+	sorted := slices.Sorted(maps.Keys(paths))
+	dir := parentOf(sorted[0])
+	for dir != "" && !strings.HasPrefix(string(sorted[len(sorted)-1]), string(dir)+"/") {
+		dir = parentOf(dir)
+	}
+	return dir
 }

@@ -45,7 +45,7 @@ func (a *addJob) optionsToRecord(s report.Share) *catalog.HowAdded {
 
 func (a *addJob) describeOptions() catalog.HowAdded {
 	how := catalog.HowAdded{Hidden: a.options.Hidden, Exclude: a.options.Exclude, ByPlace: true}
-	a.recordExclusions(&how)
+	a.recordWalk(&how)
 	return how
 }
 
@@ -200,7 +200,7 @@ func (a *addJob) warnOfOverlaps(s report.Share) {
 	}
 	who := ad.Access.DescribeScope
 	for _, r := range others {
-		isPartOfOther := s.Kind == names.KindFile || len(r.Path) < len(s.Path)
+		isPartOfOther := s.Kind == names.KindFile || ad.Catalog.Contains(r.Path, s.Path)
 		isWithheld := isPartOfOther && access.HasFixedListing(r) && ad.Access.Widens(r.Share, *s.ScopeOfCopies())
 		switch {
 		case isWithheld:
@@ -222,14 +222,12 @@ func (ad *Adder) isPinned(s report.Share) bool {
 	if _, isPinned, _ := ad.Catalog.Replicas.Get(s.ID); isPinned {
 		return true
 	}
-	for _, path := range slices.AppendSeq([]string{s.Path}, parentDirs(s.Path)) {
-		shared, _, _ := ad.Catalog.ByPath(path) // only a warning depends on the errors here
-		owned, _ := ad.Catalog.OwnedAt(path)
-		for _, r := range append(owned, shared) {
-			_, isReplica, _ := ad.Catalog.Replicas.Get(r.ID)
-			if (isReplica || r.IsForPin()) && ad.hasPath(r.Key, s.Path) {
-				return true
-			}
+	around, _ := ad.Catalog.RecordsAround(s.Path) // only a warning depends on the errors here
+	for _, r := range around {
+		_, isReplica, _ := ad.Catalog.Replicas.Get(r.ID)
+		hasFiles, _ := ad.Catalog.HasFilesAt(r.Key, s.Path)
+		if (isReplica || r.IsForPin()) && hasFiles && ad.Catalog.Contains(r.Path, s.Path) {
+			return true
 		}
 	}
 	r, _, _ := ad.Catalog.ByPath(s.Path)
@@ -270,7 +268,7 @@ func (a *addJob) liftEarlierRestriction(s report.Share) {
 	if isWider && a.previous.Key == 0 {
 		a.warnf("add.other_people", "it was shared with %s and is now shared with %s", ad.Access.DescribeScope(*known), ad.Access.DescribeScope(s.Scope))
 	}
-	if err = errors.Join(err, ad.Catalog.Unrestrict(s.Path, s.ID)); err != nil { // only log it, because the path is already shared
+	if err = errors.Join(err, ad.Catalog.Unrestrict(ad.Catalog.Spellings.Find(s.Path).Real(), s.ID)); err != nil { // only log it, because the path is already shared
 		ad.Log.Warn("reading or removing the previous restriction failed", "path", s.Path, "err", err)
 	}
 }

@@ -2,7 +2,6 @@ package add
 
 import (
 	"path/filepath"
-	"strings"
 
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 )
@@ -34,7 +33,7 @@ func (a *addJob) carryOverRestriction(path string) (*catalog.Restriction, error)
 	if err != nil || r == nil || !a.leavesOut(path, *r) {
 		return nil, err
 	}
-	wasInside := strings.HasPrefix(earlier, a.path+string(filepath.Separator))
+	wasInside := ad.Catalog.Contains(a.path, earlier)
 	savedAt, err := ad.Catalog.LeftOutAt(mark.In(filepath.Dir(path)))
 	wasMovedIn := !wasInside && savedAt == ""
 	if err != nil || (r.Cause != catalog.CauseUser && wasMovedIn) {

@@ -140,7 +140,7 @@ func (a *addJob) loadRestrictions() (err error) {
 // RestrictionOf returns the scope and the end with which path is shared, or the restriction that has outlived its share. It
 // returns nil if there is neither.
 func (ad *Adder) RestrictionOf(path string) (*report.Scope, error) {
-	r, ok, err := ad.Catalog.ByPath(path)
+	r, ok, err := ad.Catalog.StrictestShareAt(path)
 	if err != nil {
 		return nil, err
 	}
@@ -161,6 +161,19 @@ func (ad *Adder) RestrictionAround(path string) (*report.Scope, error) {
 	if own != nil || err != nil {
 		return own, err
 	}
+
+	for _, form := range ad.Catalog.Spellings.Find(path) {
+		above, err := ad.findRestrictionAbove(form)
+		if err != nil {
+			return nil, err
+		}
+		own = report.Both(own, above)
+	}
+	return own, nil
+}
+
+// findRestrictionAbove is RestrictionAround for the parents of one form of a path.
+func (ad *Adder) findRestrictionAbove(path string) (*report.Scope, error) {
 	for dir := range parentDirs(path) {
 		scope, err := ad.RestrictionOf(dir)
 		if err != nil {
@@ -169,8 +182,11 @@ func (ad *Adder) RestrictionAround(path string) (*report.Scope, error) {
 		if scope == nil {
 			continue
 		}
-		r, _, err := ad.Catalog.ByPath(dir)
-		if err != nil || ad.Access.IsPrivate(*scope) || ad.hasPath(r.Key, path) {
+		r, _, err := ad.Catalog.StrictestShareAt(dir)
+		if err != nil || ad.Access.IsPrivate(*scope) {
+			return scope, err
+		}
+		if hasFiles, err := ad.Catalog.HasFilesAt(r.Key, path); hasFiles || err != nil {
 			return scope, err
 		}
 	}
@@ -186,7 +202,7 @@ func parentDirs(path string) iter.Seq[string] {
 	}
 }
 
-// hasPath reports whether a share has a file at path, or below it.
+// hasPath reports whether a share has a file at path, or below it. path begins with the path of that share.
 func (ad *Adder) hasPath(key catalog.Key, path string) bool {
 	for range ad.filesAt(key, path) {
 		return true
@@ -295,7 +311,7 @@ func (a *addJob) restrictionOfEntry(path string) (*catalog.Restriction, error) {
 		return nil, err
 	}
 
-	r, isShared, err := ad.Catalog.ByPath(path)
+	r, isShared, err := ad.Catalog.StrictestShareAt(path)
 	if err != nil {
 		return nil, err
 	}
@@ -318,7 +334,7 @@ func (a *addJob) findDownloadRestriction(path string) (*restrictedError, error) 
 	staysOut := func(scope report.Scope) bool {
 		return a.leavesOut(path, catalog.Restriction{Scope: scope, Cause: catalog.CauseDownload})
 	}
-	if scope, comes := a.adder.Access.FindArrival(path, staysOut); comes {
+	if scope, comes := a.adder.Access.FindArrival(a.adder.Catalog.Spellings.Find(path), staysOut); comes {
 		return &restrictedError{a.adder.describeAudience(scope)}, nil
 	}
 	return nil, nil

@@ -1,13 +1,13 @@
 package add
 
 import (
-	"path/filepath"
 	"slices"
 	"sync"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -39,7 +39,7 @@ func (a *addJob) findFileRestriction(path string, now disk.Identity, id content.
 		switch {
 		case r.Own && !a.leavesOut(path, restriction):
 			return nil, nil // the user gives this file to the same people already
-		case r.Own || f.Path == path:
+		case r.Own || ad.Catalog.IsSamePlace(f.Path, path):
 			found = append(found, restriction)
 		}
 	}
@@ -76,9 +76,8 @@ func (a *addJob) findSavedDownload(path string, id content.ID) (*catalog.Restric
 	if a.isFirstRefreshAfterUpgrade() && a.describeFolder().Audience.Wider(*scope) {
 		return a.keepLeftOut(path, *scope)
 	}
-	target, _ := filepath.EvalSymlinks(path) // after an error, only path counts
-	for _, spelling := range []string{path, target} {
-		for _, place := range slices.AppendSeq([]string{spelling}, parentDirs(spelling)) {
+	for _, form := range spelling.Read(path) {
+		for _, place := range slices.AppendSeq([]string{form}, parentDirs(form)) {
 			r, err := a.adder.Access.RecordedRestriction(place)
 			if err != nil || (r != nil && r.Cause != catalog.CauseUser) {
 				return r, err

@@ -14,6 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/listing"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -36,7 +37,7 @@ func (a *addJob) limitScanToFiles(files []string) error {
 	if newest, err := a.adder.Catalog.NewestOf(old.Name.Digest()); err != nil || newest != old.Key || old.ProblemCount > int64(len(old.Problems)) {
 		return errors.Join(err, watch.ErrWhole) // the new version must become the newest share of its name
 	}
-	if a.isFirstRefreshAfterUpgrade() {
+	if a.isFirstRefreshAfterUpgrade() || a.hasRepairedLink() {
 		return watch.ErrWhole
 	}
 	l.paths = slices.Clone(files)
@@ -94,6 +95,21 @@ func (a *addJob) limitScanToFiles(files []string) error {
 	slices.Sort(l.lines)
 	a.limits = l
 	return nil
+}
+
+// hasRepairedLink reports whether a symbolic link that the previous version has left out may have a target now. The system reports
+// only the new target.
+func (a *addJob) hasRepairedLink() bool {
+	return slices.ContainsFunc(a.previous.Problems, func(p report.Problem) bool {
+		if p.Key != disk.KeyUnusableLink {
+			return false
+		}
+
+		link := filepath.Join(a.path, filepath.FromSlash(p.Path))
+		target := spelling.Real(link)
+		mayBeEscaped := disk.IsGone(link)
+		return mayBeEscaped || (!isMissing(target) && disk.IsWithin(target, spelling.Real(a.path)))
+	})
 }
 
 // publishChangedFiles publishes a new version of the share, in which only the files in a.limits may have changed.
@@ -174,6 +190,9 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 		r.InsteadSeq = old.Seq
 		_, err := a.adder.Catalog.Revise(r, a.batch, gone)
 		return old.Share, err
+	}
+	if err := a.storeMoreInherited(old.Key); err != nil {
+		return s, err
 	}
 	r.ID = s.ID
 	r.Attrs = s.Attrs

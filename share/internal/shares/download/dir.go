@@ -28,7 +28,7 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 	if d.isInsideCopy(at, list) {
 		d.Meter.Note("%s seems to be an earlier copy and stays unchanged; this download is saved inside it, as %s", names.Escape(filepath.Dir(at.path)), names.Escape(at.path))
 	}
-	got.Path = at.path
+	got.Path = at.typed
 	got.Size = t.Size
 	got.Files = t.Files
 	if _, err := at.parent.Lstat(at.base); errors.Is(err, fs.ErrNotExist) { // an existing copy may be nearly complete
@@ -59,7 +59,7 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 		}
 		at = d.placeTarget(target{base: filepath.Base(real), name: at.name}, parent)
 		defer at.close()
-		got.Path = at.path
+		got.Path = at.typed
 	}
 
 	f := &folder{Download: d, tree: t, at: at, origin: d.describeOrigin(c, d.options.Path), awaitFiles: awaitFiles}
@@ -105,7 +105,7 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 // isInsideCopy reports whether the target is inside options.Target, which seems to be an earlier copy without a record. A
 // directory counts as a copy if all its entries are also in the listing, and at least one listed file is at its place.
 func (d *Download) isInsideCopy(at target, list *listing.File) bool {
-	if d.options.Target == "" || at.path == filepath.Clean(d.options.Target) || at.isTaken() {
+	if d.options.Target == "" || at.typed == filepath.Clean(d.options.Target) || at.isTaken() {
 		return false
 	}
 	others := map[string]bool{}
@@ -121,8 +121,8 @@ func (d *Download) isInsideCopy(at target, list *listing.File) bool {
 		if err != nil {
 			return false
 		}
-		local, isWanted := relativeTo(cmp.Or(string(d.options.Path), "."), string(e.Path))
-		if !isWanted {
+		local, err := filepath.Rel(cmp.Or(string(d.options.Path), "."), string(e.Path))
+		if err != nil || !filepath.IsLocal(local) {
 			continue
 		}
 		top, _, _ := strings.Cut(local, string(filepath.Separator))

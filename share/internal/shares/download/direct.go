@@ -113,7 +113,7 @@ func (o directKind) SaveDir(ctx context.Context, c resolve.Candidate, list *list
 	}
 	defer at.close()
 	if !o.options.Force && at.isTaken() && o.Catalog.CompareWithSaved(at.path, at.name, c.ID) != catalog.SameCopy {
-		return o.offerOtherName(fmt.Errorf("%s: %w", names.Escape(at.path), report.ErrExists), at.path, nil)
+		return o.offerOtherName(fmt.Errorf("%s: %w", names.Escape(at.typed), report.ErrExists), at.typed, nil)
 	}
 	if o.item.AdmitEntries != nil {
 		if err := o.item.AdmitEntries(t.Created); err != nil {

@@ -125,6 +125,7 @@ type Download struct {
 	candidate resolve.Candidate // that content
 
 	renamedNote   string // for the user, if the download succeeds: it has another name than its content
+	recordedPath  string // target.path of the last target; empty: none was opened
 	outdatedShare string // path of a share of the user whose files the download changes, and which is not watched
 	isTargetCopy  bool   // options.Target is an earlier copy, although the catalog has no record of it
 

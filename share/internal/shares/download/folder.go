@@ -66,7 +66,7 @@ func (f *folder) saveTree(ctx context.Context) error {
 	}
 	if !f.at.isTaken() {
 		if err := f.checkOwnShares(f.at.path, f.origin.ID, change{own: []string{"."}}); err != nil {
-			return f.offerOtherName(err, f.at.path, f.isUpdatableCopy)
+			return f.offerOtherName(err, f.at.typed, f.isUpdatableCopy)
 		}
 		if err := rememberScope(); err != nil {
 			return err
@@ -74,7 +74,7 @@ func (f *folder) saveTree(ctx context.Context) error {
 	}
 	err := CheckArrived(f.at.parent, f.at.base, f.at.path, f.tree.Save(ctx, f.at.parent, f.at.base, f.at.path))
 	if err != nil {
-		return f.offerOtherName(err, f.at.path, f.isUpdatableCopy)
+		return f.offerOtherName(err, f.at.typed, f.isUpdatableCopy)
 	}
 	return f.loadVersions()
 }

@@ -42,15 +42,8 @@ func (s ownShare) includesAny(locals []string) bool {
 		return len(locals) > 0
 	}
 	return slices.ContainsFunc(locals, func(local string) bool {
-		_, inside := relativeTo(s.local, filepath.FromSlash(local))
-		return inside || local == "."
+		return local == "." || disk.IsWithin(filepath.FromSlash(local), s.local)
 	})
-}
-
-// relativeTo returns path relative to dir, if it is dir or lies below it.
-func relativeTo(dir, path string) (relative string, inside bool) {
-	relative, err := filepath.Rel(dir, path)
-	return relative, err == nil && filepath.IsLocal(relative)
 }
 
 // checkOwnShares returns ErrInTheWay if saving the content at target would harm a share of the user.

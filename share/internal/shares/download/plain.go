@@ -129,7 +129,7 @@ func (p PlainKind) saveFileWithAttrs(ctx context.Context, c resolve.Candidate, a
 	}
 	defer at.close()
 
-	got.Path = at.path
+	got.Path = at.typed
 	got.Size = max(0, c.Size) // the expected size, in case the download fails
 
 	f := &saving.File{
@@ -141,7 +141,7 @@ func (p PlainKind) saveFileWithAttrs(ctx context.Context, c resolve.Candidate, a
 		Meter:        p.Meter,
 		Path:         names.Path(at.base),
 		Hint:         max(c.Size, c.Hint),
-		Given:        at.path != p.options.Target,
+		Given:        at.typed != p.options.Target,
 		Sealed:       p.sealedFile,
 		Private:      p.private || mayBePrivate(c),
 		Executable:   p.executable || OpenManifest(c).Executable,
@@ -149,7 +149,7 @@ func (p PlainKind) saveFileWithAttrs(ctx context.Context, c resolve.Candidate, a
 		KeepReplaced: p.keepsReplaced,
 	}
 	if err := p.saveFileAt(ctx, f, at, c); err != nil {
-		return p.offerOtherName(err, at.path, nil)
+		return p.offerOtherName(err, at.typed, nil)
 	}
 
 	if f.SetAsideIn != "" {

@@ -1,6 +1,7 @@
 package download
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"path/filepath"
@@ -116,7 +117,7 @@ func (d *Download) rememberNetwork(id content.ID, listFiles func() ([]content.ID
 // NewRecord returns the catalog's record for the saved copy of c, with the publisher's manifest if there is one.
 func (d *Download) NewRecord(c resolve.Candidate, got Got) catalog.Record {
 	r := catalog.Record{Kept: !d.isDownloadableByOthers(), Share: report.Share{Name: got.Name, ID: got.ID, Kind: got.Kind, Size: got.Size,
-		Files: got.Files, Path: got.Path, Added: time.Now().UTC().Truncate(time.Second)}.InheritScope(d.Scope)}
+		Files: got.Files, Path: cmp.Or(d.recordedPath, got.Path), Added: time.Now().UTC().Truncate(time.Second)}.InheritScope(d.Scope)}
 	if m := OpenManifest(c); !m.ID.IsZero() {
 		r.Envelope = &c.Envelope
 		r.Name = m.Name
@@ -197,12 +198,12 @@ func (d *Download) addSharingToResult(got *Got) {
 	if got.Path == "" || !d.WillReshare() {
 		return
 	}
-	r, ok, err := d.Catalog.ByPath(got.Path)
+	r, ok, err := d.Catalog.ByPath(cmp.Or(d.recordedPath, got.Path))
 	if err != nil || !ok || r.ID != got.ID {
 		return
 	}
 	switch d.Access.Terms.Now().Judge(r.Share) {
-	case report.StandingHeldBack, report.StandingStopped, report.StandingExpired:
+	case report.StandingHeldBack, report.StandingSuspended, report.StandingStopped, report.StandingExpired:
 		r.Scope = d.selfOnlyScope()
 	case report.StandingResting:
 		return

@@ -27,7 +27,8 @@ import (
 type target struct {
 	parent *os.Root
 	base   string     // name in parent
-	path   string     // absolute
+	path   string     // absolute; spelled as in the catalog, if that has a record of the place
+	typed  string     // path as the user has spelled it
 	name   names.Name // name of the content that is saved there
 	close  func()
 }
@@ -42,6 +43,7 @@ func (d *Download) chooseAndOpenTarget(name names.Name, id content.ID, kind name
 		name = d.what.Name // use the user's spelling, because the publisher's may have hidden characters
 	}
 	dir := cmp.Or(d.options.Target, d.options.Dir, ".")
+	d.Catalog.ReadSpellings(dir, filepath.Join(dir, string(name)))
 	if t := d.options.Target; t != "" {
 		if info, err := os.Stat(t); err != nil || !info.IsDir() || (kind == names.KindDir && d.isEarlierDownload(t, name, id)) {
 			dir = filepath.Dir(t)
@@ -83,14 +85,28 @@ func (d *Download) openTargetParent(dir string) (*os.Root, error) {
 // placeTarget completes a target that has its names. Closing it closes root.
 func (d *Download) placeTarget(at target, root *os.Root) target {
 	at.parent = root
-	at.path = filepath.Join(root.Name(), at.base)
-	arrived := d.Access.RecordArrival(at.path, d.Scope)
+	at.typed = filepath.Join(root.Name(), at.base)
+	at.path = d.spellAsRecorded(at.typed)
+	d.recordedPath = at.path
+	arrived := d.Access.RecordArrival(d.Catalog.Spellings.FindEntry(at.path), d.Scope)
 	at.close = func() {
 		d.markPrivateEntries(at.path)
 		arrived()
 		root.Close()
 	}
 	return at
+}
+
+// spellAsRecorded returns the path under which the catalog has the entry at path, so that it gets no second record.
+func (d *Download) spellAsRecorded(path string) string {
+	known := d.Catalog.Spellings
+	known.Add(path)
+
+	recorded := d.Catalog.PathOfShare(path)
+	if known.FindEntry(recorded).IsSame(known.FindEntry(path)) {
+		return recorded
+	}
+	return path // one of the two is a link to the other
 }
 
 // findRealTarget returns the directory that at leads to, if at is the publisher's link in an earlier copy of the whole directory.
@@ -120,10 +136,10 @@ func (d *Download) openDirTarget(c resolve.Candidate) (at target, err error) {
 	if err != nil {
 		return at, err
 	}
-	if own := d.System.OtherSpelling(at.parent, at.base); own != "" && at.path != d.options.Target {
+	if own := d.System.OtherSpelling(at.parent, at.base); own != "" && at.typed != d.options.Target {
 		at.close()
 		err := saving.InTheWay(fmt.Sprintf("%s exists, and this disk treats it as the same name as %s", names.Escape(own), names.Escape(at.base)))
-		return at, d.offerOtherName(err, at.path, nil)
+		return at, d.offerOtherName(err, at.typed, nil)
 	}
 	return at, nil
 }

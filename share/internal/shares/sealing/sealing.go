@@ -41,7 +41,8 @@ type Selection struct {
 
 // AddOptionsOfShare returns s with the exclusions of the user's shares, and with the hidden files if the share of path has them.
 func (s Selection) AddOptionsOfShare(c *catalog.Catalog, path string) (Selection, error) {
-	shared, _, err := c.ByPath(path)
+	c.ReadSpellings(path)
+	shared, _, err := c.ByPath(c.PathOfShare(path))
 	if err != nil {
 		return s, err
 	}

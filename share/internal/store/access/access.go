@@ -15,6 +15,7 @@
 //   - The shares of a closed network are held back in any other: EnterNetwork.
 //   - A restriction outlives its share. The catalog remembers it by its path, until the
 //     owner adds the file again: Rules.KeepRestriction.
+//   - A restriction holds under each spelling of its path. Shares of earlier releases that ignore one are suspended: suspend.go.
 //   - A directory goes whole, with two exceptions: Folder.LeavesOut.
 //   - A download or a pin withholds the entries that the user has restricted: Rules.DropWithheld in inner.go.
 //   - The peers that download one share may learn of each other, but not of those of another: Rules.FindSwarm.
@@ -30,15 +31,14 @@ package access
 import (
 	"cmp"
 	"log/slog"
-	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -47,7 +47,7 @@ import (
 func Any(catalog.Record) bool { return true }
 
 // IsPublic reports whether all peers may download the share r.
-func IsPublic(r catalog.Record) bool { return r.Scope.To == "" && !r.Scope.LANOnly && r.HeldBack == "" }
+func IsPublic(r catalog.Record) bool { return r.Scope.To == "" && !r.Scope.LANOnly && !r.IsOnHold() }
 
 // IsPublicForGood is like IsPublic, but false for a share that ends by itself.
 func IsPublicForGood(r catalog.Record) bool { return IsPublic(r) && r.Term.IsZero() }
@@ -190,12 +190,13 @@ func (ru *Rules) DescribeScope(s report.Scope) string {
 // because they may find such a file before the catalog has recorded its restriction.
 type arrivingPaths struct {
 	mu sync.Mutex
-	at map[string][]report.Scope // guarded by mu: for each absolute path, the scopes of the downloads that are being saved there; no empty slices
+	at map[string][]report.Scope // guarded by mu: for each real path, the scopes of the downloads that are being saved there; no empty slices
 }
 
-// RecordArrival records that a download with this scope is being saved at path, until the caller calls the
+// RecordArrival records that a download with this scope is being saved at a place, until the caller calls the
 // returned function done.
-func (ru *Rules) RecordArrival(path string, scope report.Scope) (done func()) {
+func (ru *Rules) RecordArrival(place spelling.Forms, scope report.Scope) (done func()) {
+	path := place.Real()
 	a := &ru.arriving
 	if scope.IsUnlimited() {
 		return func() {}
@@ -213,14 +214,14 @@ func (ru *Rules) RecordArrival(path string, scope report.Scope) (done func()) {
 	}
 }
 
-// FindArrival looks for a running download that will be saved at path, or at a directory that contains path. If
+// FindArrival looks for a running download that will be saved at a place, or at a directory that contains it. If
 // matches accepts the scope of this download, FindArrival returns it. Otherwise it returns false.
-func (ru *Rules) FindArrival(path string, matches func(report.Scope) bool) (scope report.Scope, ok bool) {
+func (ru *Rules) FindArrival(place spelling.Forms, matches func(report.Scope) bool) (scope report.Scope, ok bool) {
 	a := &ru.arriving
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for target, scopes := range a.at {
-		if path != target && !strings.HasPrefix(path, target+string(filepath.Separator)) {
+		if !(spelling.Forms{target}).Contains(place) {
 			continue
 		}
 		for _, scope := range scopes {

@@ -10,6 +10,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -201,10 +202,10 @@ func TestArrivalRestrictsItsPathUntilItEnds(t *testing.T) {
 	t.Parallel()
 	ru := New(Config{})
 	arrives := func(path string) bool {
-		_, ok := ru.FindArrival(filepath.FromSlash(path), forAll.Wider)
+		_, ok := ru.FindArrival(spelling.Forms{filepath.FromSlash(path)}, forAll.Wider)
 		return ok
 	}
-	done := ru.RecordArrival("dir", forLAN)
+	done := ru.RecordArrival(spelling.Forms{"dir"}, forLAN)
 	if !arrives("dir") || !arrives("dir/file") || arrives("dir2") {
 		t.Error("the restriction must cover exactly the directory and its files")
 	}

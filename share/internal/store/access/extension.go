@@ -22,7 +22,7 @@ const questionNames = 5
 // CanExtend reports whether an extension would give more people access to a share of the user. Downloads never qualify,
 // because their areas are not the user's to extend.
 func (s Situation) CanExtend(r catalog.Record, to report.Extension) bool {
-	hasEnded := slices.Contains([]report.Standing{report.StandingHeldBack, report.StandingExpired, report.StandingStopped}, s.Judge(r.Share))
+	hasEnded := slices.Contains([]report.Standing{report.StandingHeldBack, report.StandingSuspended, report.StandingExpired, report.StandingStopped}, s.Judge(r.Share))
 	switch {
 	case !r.Own || r.Kept || r.Area.IsZero() || hasEnded:
 		return false

@@ -129,7 +129,7 @@ func (ru *Rules) isRestrictedInside(dir catalog.Record, path string) (bool, erro
 
 // restrictionAt returns the limits with which the user has added path, or else the recorded ones, or nil.
 func (ru *Rules) restrictionAt(path string) (*report.Scope, error) {
-	r, _, err := ru.Catalog.ByPath(path)
+	r, _, err := ru.Catalog.StrictestShareAt(path)
 	if err != nil {
 		return nil, err
 	}

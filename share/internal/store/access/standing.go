@@ -39,6 +39,8 @@ func (s Situation) Judge(share report.Share) report.Standing {
 	switch {
 	case share.HeldBack != "":
 		return report.StandingHeldBack
+	case share.SuspendedBy != "":
+		return report.StandingSuspended
 	case share.Term.HasExpired(s.Now):
 		return report.StandingExpired
 	case len(s.PassedOn[share.Path]) > 0:

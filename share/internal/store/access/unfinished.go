@@ -54,7 +54,7 @@ func (ru *Rules) isArrivingReplicaForAll(id content.ID) bool {
 
 // mayReadArrivingEntry applies what the user has said about the directory dir, and about the path of an entry in it.
 func (ru *Rules) mayReadArrivingEntry(dir catalog.Record, entry string, allow func(catalog.Record) bool) bool {
-	share, _, err := ru.Catalog.ByPath(dir.Path)
+	share, _, err := ru.Catalog.StrictestShareAt(dir.Path)
 	if err != nil || (share.Own && !allow(share)) {
 		return false
 	}

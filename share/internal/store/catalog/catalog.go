@@ -18,13 +18,14 @@ import (
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 	"go.etcd.io/bbolt"
 	bbolterrors "go.etcd.io/bbolt/errors"
 )
 
-// Catalog is the database of this peer's shares. It keeps nothing in memory, and survives a crash at any
+// Catalog is the database of this peer's shares. It keeps no record in memory, and survives a crash at any
 // moment. It is a bbolt file with these buckets (integers big-endian):
 //
 //	shares     key(8)                 → Record, JSON
@@ -41,7 +42,7 @@ import (
 //
 // In addition there are the buckets of Replicas (replicarecords.go, replicas.go) and of followed directories
 // (followed.go), and buckets that are created when they are first written (seen.go, saved.go, records.go,
-// restricted.go, network.go).
+// restricted.go, network.go, spellings.go).
 //
 // A share is added in stages: first its record with the stage "adding", then its files in batches. The last
 // transaction sets the stage to "live", and sets the stage of the previous share at the same path to
@@ -49,6 +50,8 @@ import (
 type Catalog struct {
 	// Replicas has the replicas that this peer keeps for groups.
 	Replicas Replicas
+	// Spellings knows the links in the stored paths; see spellings.go.
+	Spellings *spelling.Index
 	// Withdraw must be set before the first change; nil: no withdrawals are recorded.
 	Withdraw Withdraw
 	// AsAnnounced adds the restrictions of the moment to a record. Like Withdraw, it may be set before the catalog is used.
@@ -100,24 +103,29 @@ func Open(path string) (_ *Catalog, err error) {
 		return nil, fmt.Errorf("open catalog %s: %w", path, err)
 	}
 	shared := database{db, &damageFound{signal: make(chan struct{})}, &facts{}}
-	c := &Catalog{db: shared, Replicas: Replicas{shared}, commits: commits{turn: make(chan struct{}, 1)}}
+	c := &Catalog{db: shared, Replicas: Replicas{shared}, Spellings: spelling.NewIndex(), commits: commits{turn: make(chan struct{}, 1)}}
 	c.AsAnnounced = func(r Record) Record { return r }
 	err = c.db.Update(func(tx *bbolt.Tx) error {
 		for _, name := range [][]byte{bucketShares, bucketPaths, bucketNames, bucketIDs, bucketFiles, bucketContents, bucketOutboards, bucketInodes, bucketOwned,
-			bucketReplicas, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketOwners, bucketOwnerNotes, bucketFollowed, bucketFollowedFiles} {
+			bucketReplicas, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketOwners, bucketOwnerNotes, bucketFollowed, bucketFollowedFiles, bucketSpellings} {
 			if _, err := tx.CreateBucketIfNotExists(name); err != nil {
 				return err
 			}
 		}
+		c.db.facts.hasComparedSpellings.Store(hasOnlyOwnWrites(tx))
 		return errors.Join(buildIndexIfMissing(tx, bucketWords, indexWords), buildIndexIfMissing(tx, bucketListed, indexAudiencesAndWords),
 			buildIndexIfMissing(tx, bucketUnlisted, unlistDownload))
 	})
+	var paths []string
 	var misplaced []listingAt
 	if err == nil {
-		misplaced, err = c.deleteUnfinishedShares(ListingDir(filepath.Dir(path)))
+		paths, misplaced, err = c.deleteUnfinishedShares(ListingDir(filepath.Dir(path)))
 	}
 	if err == nil {
 		err = c.updateListingPaths(misplaced)
+	}
+	if err == nil {
+		err = c.loadSpellings(paths)
 	}
 	if err == nil {
 		err = c.markUnsyncedForReread()
@@ -193,13 +201,15 @@ func checkNotTruncated(path string) error {
 func (c *Catalog) Close() error { return c.db.Close() }
 
 // deleteUnfinishedShares deletes the shares that a crash has left partly added, partly removed or passed on, and the
-// records of links. It converts the pins of earlier releases. It also returns the listings whose recorded path is not in the directory dir.
-func (c *Catalog) deleteUnfinishedShares(dir string) (misplaced []listingAt, err error) {
+// records of links. It converts the pins of earlier releases. It also returns the paths of all records, and the
+// listings whose recorded path is not in the directory dir.
+func (c *Catalog) deleteUnfinishedShares(dir string) (paths []string, misplaced []listingAt, err error) {
 	var stale []Key
 	var earlierPins []Record
 	err = c.db.View(func(tx *bbolt.Tx) error {
 		return tx.Bucket(bucketShares).ForEach(func(k, v []byte) error {
 			r, err := decodeShare(k, v)
+			paths = append(paths, r.Path)
 			isUnfinished := !r.isComplete() && r.Stage != StageSynced
 			endsWithProcess := r.PassedOn || r.Owner.Kind == report.OwnerLink
 			if err == nil && isEarlierPin(r) {
@@ -221,7 +231,7 @@ func (c *Catalog) deleteUnfinishedShares(dir string) (misplaced []listingAt, err
 	for _, r := range earlierPins {
 		err = errors.Join(err, c.convertEarlierPin(r))
 	}
-	return misplaced, err
+	return paths, misplaced, err
 }
 
 // deleteOrphanListings deletes the listings in dir that have no file record. A crash can leave such a listing,
@@ -297,7 +307,10 @@ func (d database) Update(fn func(*bbolt.Tx) error) error {
 			// for a small file. bbolt does not notice that a file is small, because it looks at the size of
 			// the memory map.
 			d.AllocSize = int(min(max(tx.Size(), 32<<10), 16<<20))
-			return fn(tx)
+			if err := fn(tx); err != nil {
+				return err
+			}
+			return d.markOwnWrite(tx)
 		})
 	})
 }

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"encoding/json"
 	"maps"
-	"path/filepath"
+	"slices"
+	"time"
 
-	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"go.etcd.io/bbolt"
 )
 
@@ -19,13 +19,22 @@ var bucketExcluded = []byte("excluded")
 
 func exclusionKeyOfPath(dir string) []byte { return []byte("path" + dir) }
 
-func exclusionKeyOfMark(m FileMark) []byte { return append([]byte("mark"), m.key()...) }
+func exclusionKeyOfMark(m EntryMark) []byte {
+	return append([]byte("mark"), FileMark{Number: m.Number, Born: time.Unix(0, m.Born)}.key()...)
+}
 
 // Exclusion is what the user has excluded from one shared directory. Package exclusion applies it.
 type Exclusion struct {
 	Dir      string   `json:"dir"`
 	Patterns []string `json:"patterns,omitempty"`
 	Places   []Place  `json:"places,omitempty"`
+
+	// Mark recognizes the directory at another path. It is zero in the records of release 0.5.0 and earlier.
+	Mark EntryMark `json:"mark,omitzero"`
+	// Samples has some names in the directory if Mark has no time, because the disk may give its number to another directory.
+	Samples []string `json:"samples,omitempty"`
+	// WasMoved is true if the directory was no longer at Dir when its share ended.
+	WasMoved bool `json:"was_moved,omitempty"`
 }
 
 // Place recognizes an entry that a pattern has named by its path, after a directory above it was renamed.
@@ -49,8 +58,8 @@ func (c *Catalog) RememberExclusion(e Exclusion) error {
 		return err
 	}
 	entries := map[string][]byte{string(exclusionKeyOfPath(e.Dir)): data}
-	if mark, ok := MarkFile(disk.ResolveExistingLinks(e.Dir)); ok {
-		entries[string(exclusionKeyOfMark(mark))] = []byte(e.Dir)
+	if e.Mark.Number != 0 {
+		entries[string(exclusionKeyOfMark(e.Mark))] = []byte(e.Dir)
 	}
 
 	err = c.db.View(func(tx *bbolt.Tx) error {
@@ -79,26 +88,26 @@ func (c *Catalog) HasExclusions() (bool, error) {
 	return queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) { return tx.Bucket(bucketExcluded) != nil, nil })
 }
 
-// ExclusionOfRenamed returns what RememberExclusion has recorded for the directory that is at dir now, under any path. It returns
-// the zero value if there is nothing, or if the disk does not record when the directory was created.
-func (c *Catalog) ExclusionOfRenamed(dir string) (Exclusion, error) {
-	mark, ok := MarkFile(dir)
-	if !ok {
-		return Exclusion{}, nil
-	}
-
-	return queryInReadTx(c.db, func(tx *bbolt.Tx) (e Exclusion, _ error) {
-		earlier := getOptional(tx, bucketExcluded, exclusionKeyOfMark(mark))
-		data := getOptional(tx, bucketExcluded, exclusionKeyOfPath(string(earlier)))
-		if data == nil {
-			return e, nil
-		}
-		err := json.Unmarshal(data, &e)
-		return e, err
+// LastExclusionByMark returns what RememberExclusion has last recorded for the path at which a directory was, or the zero value.
+func (c *Catalog) LastExclusionByMark(m EntryMark) (Exclusion, error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (Exclusion, error) {
+		return loadExclusion(tx, string(getOptional(tx, bucketExcluded, exclusionKeyOfMark(m))))
 	})
 }
 
-// ForgetExclusion deletes what RememberExclusion has recorded for dir. If there is nothing, it does not write.
+// LastExclusionUnder returns what RememberExclusion has recorded under exactly this path, or the zero value.
+func (c *Catalog) LastExclusionUnder(dir string) (Exclusion, error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (Exclusion, error) { return loadExclusion(tx, dir) })
+}
+
+func loadExclusion(tx *bbolt.Tx, dir string) (e Exclusion, err error) {
+	if data := getOptional(tx, bucketExcluded, exclusionKeyOfPath(dir)); data != nil {
+		err = json.Unmarshal(data, &e)
+	}
+	return e, err
+}
+
+// ForgetExclusion deletes what RememberExclusion has recorded under exactly this path. If there is nothing, it does not write.
 func (c *Catalog) ForgetExclusion(dir string) error {
 	isKnown, err := queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) {
 		return getOptional(tx, bucketExcluded, exclusionKeyOfPath(dir)) != nil, nil
@@ -113,6 +122,7 @@ func (c *Catalog) ForgetExclusion(dir string) error {
 
 // LastExclusionsAround returns what RememberExclusion has recorded for the directories at, above and below dir.
 func (c *Catalog) LastExclusionsAround(dir string) ([]Exclusion, error) {
+	above, roots := c.Spellings.ListAround(c.Spellings.Find(dir))
 	return queryInReadTx(c.db, func(tx *bbolt.Tx) (found []Exclusion, _ error) {
 		b := tx.Bucket(bucketExcluded)
 		if b == nil {
@@ -121,22 +131,21 @@ func (c *Catalog) LastExclusionsAround(dir string) ([]Exclusion, error) {
 
 		add := func(data []byte) {
 			var e Exclusion
-			if json.Unmarshal(data, &e) == nil {
+			if data != nil && json.Unmarshal(data, &e) == nil {
 				found = append(found, e)
 			}
 		}
-		for path, below := dir, ""; path != below; path, below = filepath.Dir(path), path {
+		for _, path := range slices.Concat(above, roots) {
 			add(b.Get(exclusionKeyOfPath(path)))
 		}
-		for _, data := range entriesWithPrefix(b, exclusionKeyOfPath(dir+string(filepath.Separator))) {
-			add(data)
+		for _, root := range roots {
+			for _, data := range entriesWithPrefix(b, exclusionKeyOfPath(withSeparator(root))) {
+				add(data)
+			}
 		}
 		return found, nil
 	})
 }
-
-// RecordsAround returns the shares and owned records at, above and below dir, sorted by their paths.
-func (c *Catalog) RecordsAround(dir string) ([]Record, error) { return c.findByPathsAround(dir) }
 
 // HowAdded returns the recorded options of r, or nil.
 func (r Record) HowAdded() *HowAdded {

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"iter"
 	"math"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -191,43 +190,10 @@ func (c *Catalog) FirstByID(id content.ID) (_ Record, ok bool, _ error) {
 	return owned[0], true, nil
 }
 
-// ByPath returns the share of the file or directory at path. It ignores shares that are still being added or
+// ByPath returns the share that is stored under exactly this path. It ignores shares that are still being added or
 // removed.
 func (c *Catalog) ByPath(path string) (r Record, ok bool, err error) {
 	return c.ByOwner(report.Owner{}, path)
-}
-
-// SpellPath returns path as the catalog spells it. On most disks of macOS and Windows, Brief.txt and brief.txt are one
-// file, which must not be shared twice.
-func (c *Catalog) SpellPath(path string) string {
-	dir, base := filepath.Split(path)
-	other := strings.ToUpper(base)
-	if other == base {
-		other = strings.ToLower(base)
-	}
-	name, err := names.ParseName(base)
-	if err != nil || !isSameFile(path, dir+other) {
-		return path
-	}
-	if _, exact, err := c.RowAt(path); exact || err != nil {
-		return path
-	}
-	known, _ := c.ByName(name.Digest()) // after an error, the caller's next request to the catalog fails, too
-	for _, r := range known {
-		if strings.EqualFold(r.Path, path) && isSameFile(r.Path, path) {
-			return r.Path
-		}
-	}
-	return path
-}
-
-func isSameFile(a, b string) bool {
-	first, err := os.Stat(a)
-	if err != nil {
-		return false
-	}
-	second, err := os.Stat(b)
-	return err == nil && os.SameFile(first, second)
 }
 
 func (c *Catalog) Share(key Key) (r Record, ok bool, err error) {

@@ -45,8 +45,8 @@ func TestNoRecordOfTheUserIsEvicted(t *testing.T) {
 	}
 
 	second, err := c.CountRecords()
-	if err != nil || len(first) != 8 {
-		t.Fatalf("the buckets are %v, %v; want 8", first, err)
+	if err != nil || len(first) != 9 {
+		t.Fatalf("the buckets are %v, %v; want 9", first, err)
 	}
 	for bucket, n := range first {
 		if second[bucket] != 2*n {

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
@@ -65,7 +66,7 @@ func (c *Catalog) PutLeftOut(paths ...string) error {
 		if err != nil {
 			return err
 		}
-		if known == path {
+		if slices.Contains(c.listEntrySpellings(path), known) {
 			continue
 		}
 

@@ -2,13 +2,14 @@ package catalog
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 	"go.etcd.io/bbolt"
@@ -21,68 +22,53 @@ type Overlap struct {
 	TargetInside string // the target relative to the share's path
 }
 
-// SharesAround returns the shares and owned records at, above and below target. If target exists, that includes the user's shares
-// whose paths lead there through symbolic links. A share may be returned twice.
-func (c *Catalog) SharesAround(target string) (found []Overlap, err error) {
-	real := target
-	if dir, err := filepath.EvalSymlinks(filepath.Dir(target)); err == nil {
-		real = filepath.Join(dir, filepath.Base(target))
-	}
-	add := func(r Record, sharePath, targetPath string) {
-		if relative, ok := relativeInside(targetPath, sharePath); ok {
-			found = append(found, Overlap{Record: r, InsideTarget: relative})
-		} else if relative, ok := relativeInside(sharePath, targetPath); ok {
-			found = append(found, Overlap{Record: r, TargetInside: relative})
-		}
-	}
-	for spelled := range map[string]bool{c.SpellPath(target): true, real: true} {
-		records, err := c.findByPathsAround(spelled)
-		if err != nil {
-			return nil, err
-		}
-		for _, r := range records {
-			add(r, r.Path, spelled)
-		}
-	}
-	if disk.IsGone(target) {
-		return found, nil
-	}
+// SharesAround returns the shares and owned records at, above and below the target of a download. A link at the end of target is not
+// followed. A share may be returned twice.
+func (c *Catalog) SharesAround(target string) (found []Overlap, _ error) {
+	c.Spellings.Add(target)
+	place := c.Spellings.FindEntry(target)
+	records, err := c.loadRecords(c.Spellings.ListAround(place))
 
-	linked, err := c.listLinkedShares()
-	if err != nil {
-		return nil, err
-	}
-	for key, resolved := range linked {
-		if !isAround(resolved, real) {
-			continue
+	for _, r := range records {
+		shared := c.Spellings.Find(r.Path)
+		for _, local := range spelling.Locate(place, shared) {
+			found = append(found, Overlap{Record: r, InsideTarget: local})
 		}
-		r, ok, err := c.Share(key)
-		if err != nil {
-			return nil, err
-		}
-		if ok && r.Own {
-			add(r, resolved, real)
+		for _, local := range spelling.Locate(shared, place) {
+			if local != "." {
+				found = append(found, Overlap{Record: r, TargetInside: local})
+			}
 		}
 	}
-	return found, nil
+	return found, err
 }
 
-// isAround reports whether one of two clean paths is the other, or lies inside it.
-func isAround(a, b string) bool {
-	_, isInside := relativeInside(a, b)
-	_, isAbove := relativeInside(b, a)
-	return isInside || isAbove
+// RecordsAround returns the shares and owned records at, above and below path, sorted by their paths.
+func (c *Catalog) RecordsAround(path string) ([]Record, error) {
+	return c.loadRecords(c.Spellings.ListAround(c.Spellings.Find(path)))
 }
 
-// relativeInside returns path relative to dir, if it is dir or lies below it.
-func relativeInside(dir, path string) (relative string, isInside bool) {
-	relative, err := filepath.Rel(dir, path)
-	return relative, err == nil && filepath.IsLocal(relative)
+// RecordsAbove returns the shares and owned records of the directories that contain path, the inner ones first.
+func (c *Catalog) RecordsAbove(path string) ([]Record, error) {
+	above, _ := c.Spellings.ListAround(c.Spellings.Find(path))
+	records, err := c.loadRecords(above, nil)
+
+	depth := func(r Record) int { return len(c.Spellings.Find(r.Path).Real()) }
+	slices.SortStableFunc(records, func(a, b Record) int { return cmp.Compare(depth(b), depth(a)) })
+	return slices.DeleteFunc(records, func(r Record) bool { return c.IsSamePlace(r.Path, path) }), err
 }
 
-func (c *Catalog) findByPathsAround(target string) ([]Record, error) {
+// SharesInside returns the shares below a directory.
+func (c *Catalog) SharesInside(dir string) ([]Record, error) {
+	_, roots := c.Spellings.ListAround(c.Spellings.Find(dir))
+	records, err := c.loadRecords(nil, roots)
+	return slices.DeleteFunc(records, func(r Record) bool { return !isLive(r) || c.IsSamePlace(dir, r.Path) }), err
+}
+
+// loadRecords returns the records of listKeys, sorted by their paths.
+func (c *Catalog) loadRecords(above, roots []string) ([]Record, error) {
 	return queryInReadTx(c.db, func(tx *bbolt.Tx) (records []Record, _ error) {
-		byPath := listKeysAround(tx, target)
+		byPath := listKeys(tx, above, roots)
 		for _, path := range slices.Sorted(maps.Keys(byPath)) {
 			for _, key := range byPath[path] {
 				r, ok, err := shares.getInTx(tx, key.Bytes())
@@ -98,45 +84,54 @@ func (c *Catalog) findByPathsAround(target string) ([]Record, error) {
 	})
 }
 
-// KeysAround returns the keys of the shares and owned records at, above and below target, by their paths.
-func (c *Catalog) KeysAround(target string) (map[string][]Key, error) {
-	return queryInReadTx(c.db, func(tx *bbolt.Tx) (map[string][]Key, error) { return listKeysAround(tx, target), nil })
+// KeysAround returns the keys of the results of RecordsAround, by their paths.
+func (c *Catalog) KeysAround(path string) (map[string][]Key, error) {
+	above, roots := c.Spellings.ListAround(c.Spellings.Find(path))
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (map[string][]Key, error) { return listKeys(tx, above, roots), nil })
 }
 
-func listKeysAround(tx *bbolt.Tx, target string) map[string][]Key {
+// listKeys returns the keys of the records that are stored under one of the paths, or below one of the roots.
+func listKeys(tx *bbolt.Tx, above, roots []string) map[string][]Key {
 	found := map[string][]Key{}
-	add := func(path string, key []byte) { found[path] = append(found[path], parseShareKeyPrefix(key)) }
-	paths, owned := tx.Bucket(bucketPaths), tx.Bucket(bucketOwned)
-	for path, below := target, ""; path != below; path, below = filepath.Dir(path), path {
-		if key := paths.Get([]byte(path)); key != nil {
-			add(path, key)
+	add := func(path string, encoded []byte) {
+		if key := parseShareKeyPrefix(encoded); key != 0 && !slices.Contains(found[path], key) {
+			found[path] = append(found[path], key)
 		}
+	}
+
+	paths, owned := tx.Bucket(bucketPaths), tx.Bucket(bucketOwned)
+	for _, path := range slices.Concat(above, roots) {
+		add(path, paths.Get([]byte(path)))
 		for k := range entriesWithPrefix(owned, ownedPrefix(path)) {
 			add(splitOwnedKey(k))
 		}
 	}
-	inside := []byte(target + string(filepath.Separator))
-	for path, key := range entriesWithPrefix(paths, inside) {
-		add(string(path), key)
-	}
-	for k := range entriesWithPrefix(owned, inside) {
-		add(splitOwnedKey(k))
+
+	for _, root := range roots {
+		inside := []byte(withSeparator(root))
+		for path, key := range entriesWithPrefix(paths, inside) {
+			add(string(path), key)
+		}
+		for k := range entriesWithPrefix(owned, inside) {
+			add(splitOwnedKey(k))
+		}
 	}
 	return found
 }
 
-// SharesInside returns the shares below a directory.
-func (c *Catalog) SharesInside(dir string) ([]Record, error) {
-	around, err := c.findByPathsAround(dir)
-	return slices.DeleteFunc(around, func(r Record) bool { return len(r.Path) <= len(dir) || !isLive(r) }), err
+// withSeparator returns the text with which the paths in a directory begin.
+func withSeparator(dir string) string {
+	return strings.TrimSuffix(dir, string(filepath.Separator)) + string(filepath.Separator)
 }
 
 // HasFilesAt reports whether a share has the file at path, or a file below it.
 func (c *Catalog) HasFilesAt(key Key, path string) (bool, error) {
 	return queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) {
 		files := tx.Bucket(bucketFiles)
-		fileKey := append(key.Bytes(), path...)
-		return files.Get(fileKey) != nil || hasKeyWithPrefix(files, append(fileKey, filepath.Separator)), nil
+		return slices.ContainsFunc(c.ListSpellings(path), func(spelled string) bool {
+			fileKey := append(key.Bytes(), spelled...)
+			return files.Get(fileKey) != nil || hasKeyWithPrefix(files, append(fileKey, filepath.Separator))
+		}), nil
 	})
 }
 
@@ -150,40 +145,22 @@ func (c *Catalog) Overlapping(s report.Share) (found []Record, err error) {
 	if err != nil || !ok {
 		return nil, err
 	}
-	err = c.db.View(func(tx *bbolt.Tx) error {
-		paths, files := tx.Bucket(bucketPaths), tx.Bucket(bucketFiles)
-		has := func(key Key, path string) bool { // reports whether the share has a file at path, or below it
-			prefix := append(key.Bytes(), path...)
-			k, _ := files.Cursor().Seek(prefix)
-			return bytes.Equal(k, prefix) || bytes.HasPrefix(k, append(prefix, filepath.Separator))
+
+	around, err := c.RecordsAround(s.Path)
+	for _, r := range around {
+		outer, inner := mine, r
+		if c.Contains(r.Path, s.Path) {
+			outer, inner = r, mine
 		}
-		inside := strings.TrimSuffix(s.Path, string(filepath.Separator)) + string(filepath.Separator)
-		cursor := paths.Cursor()
-		for p, k := cursor.Seek([]byte(inside)); bytes.HasPrefix(p, []byte(inside)); p, k = cursor.Next() {
-			if !has(mine.Key, string(p)) {
-				continue
-			}
-			r, ok, err := shares.getInTx(tx, k)
-			if err != nil {
-				return err
-			}
-			if ok && r.Stage == StageLive {
-				found = append(found, r)
-			}
+
+		hasFiles, err := c.HasFilesAt(outer.Key, inner.Path)
+		if err != nil {
+			return nil, err
 		}
-		for dir := filepath.Dir(s.Path); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-			if k := paths.Get([]byte(dir)); k != nil {
-				r, ok, err := shares.getInTx(tx, k)
-				if err != nil {
-					return err
-				}
-				if ok && has(r.Key, s.Path) {
-					found = append(found, r)
-				}
-			}
+		if hasFiles && isLive(r) && r.Key != mine.Key {
+			found = append(found, r)
 		}
-		return nil
-	})
+	}
 	return found, err
 }
 

@@ -65,14 +65,17 @@ func (r Record) IsDownload() bool { return !r.Own && !r.Served }
 
 // HasOpenManifest reports whether the share has a manifest that its publisher does not hide.
 func (r Record) HasOpenManifest() bool {
-	return r.Envelope != nil && !r.Scope.Unlisted && r.HeldBack == ""
+	return r.Envelope != nil && !r.Scope.Unlisted && !r.IsOnHold()
 }
 
 // Listable reports whether other peers may see the share in lists.
 func (r Record) Listable() bool { return r.HasOpenManifest() && !r.IsDownload() }
 
 // IsAnnounced reports whether any DHT learns of the share.
-func (r Record) IsAnnounced() bool { return !r.Kept && r.HeldBack == "" }
+func (r Record) IsAnnounced() bool { return !r.Kept && !r.IsOnHold() }
+
+// IsOnHold reports whether no peer may get the share, whatever its scope says.
+func (r Record) IsOnHold() bool { return r.HeldBack != "" || r.SuspendedBy != "" }
 
 // IsForPin reports whether the record exists so that the members of a group can copy its files.
 func (r Record) IsForPin() bool { return r.Owner.Kind == report.OwnerPin }
@@ -107,8 +110,10 @@ type HowAdded struct {
 	ByPlace bool `json:"by_place,omitempty"`
 	// Places recognize the entries that Exclude names by their paths.
 	Places []Place `json:"places,omitempty"`
-	// Inherited has the exclusions of other shares that applied to this version.
+	// Inherited has the exclusions of other shares that applied to this version. Catalog.MoreInherited may have further ones.
 	Inherited []Exclusion `json:"inherited,omitempty"`
+	// Links has the paths of the symbolic links in this version. It is nil if they are unknown, or too many.
+	Links []string `json:"links,omitzero"`
 	// ExcludedByShare is what release 0.4.0 has written instead of Inherited: the patterns of the share of the same directory.
 	ExcludedByShare []string `json:"excluded_by_share,omitempty"`
 	// LeftOut has the problems that the directory of an offer had when it was sent. These entries stay out of later versions.

@@ -34,6 +34,7 @@ func Repair(path string) (r report.CatalogRepaired, err error) {
 	}
 	defer c.Close()
 	c.DisableSync()
+	c.db.facts.hasComparedSpellings.Store(false) // any release may have written the damaged catalog
 	r, err = c.salvageFrom(path)
 	if err != nil {
 		return r, fmt.Errorf("repair %s: %w", path, err)
@@ -72,7 +73,8 @@ func (c *Catalog) salvageFrom(path string) (r report.CatalogRepaired, err error)
 	s := &salvage{c: c, old: old, gaps: map[string]gap{}}
 	for _, name := range [][]byte{bucketOutboards, bucketOwners, bucketOwnerNotes, bucketFollowed, bucketFollowedFiles, bucketRestricted, bucketVersions, bucketSightings,
 		bucketWithdrawals, bucketNetwork, bucketContentNetworks, bucketClosedContents, bucketFarCommands, bucketLinked,
-		bucketSaved, bucketFetched, bucketLeftOut, bucketExcluded, bucketTargets, bucketReplicas, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketRemoved} {
+		bucketSaved, bucketFetched, bucketLeftOut, bucketExcluded, bucketInherited, bucketSpellings,
+		bucketTargets, bucketReplicas, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketRemoved} {
 		if err := s.copyBucket(name); err != nil {
 			return r, err
 		}
@@ -304,6 +306,13 @@ func (s *salvage) copyShares(r *report.CatalogRepaired) error {
 		for key, x := range found {
 			if !single[key] && g.overlapsPrefix(key.Bytes()) {
 				lost[key] = x.Path
+			}
+		}
+	}
+	if g, damaged := s.gaps[string(bucketInherited)]; damaged {
+		for key, x := range found {
+			if how := x.HowAdded(); how != nil && len(how.Inherited) >= InheritedInRecord && g.overlapsPrefix(key.Bytes()) {
+				lost[key] = x.Path // its next version would have excluded files
 			}
 		}
 	}

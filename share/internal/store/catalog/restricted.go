@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"slices"
@@ -72,11 +73,9 @@ func (c *Catalog) RestrictPaths(r Restriction, paths []string, ids []content.ID)
 		}
 	}
 
-	var keys [][]byte
-	for _, path := range paths {
-		if path != "" {
-			keys = append(keys, restrictionKeyOfPath(path))
-		}
+	keys, err := c.prepareRestrictionKeys(paths, r.Cause)
+	if err != nil {
+		return err
 	}
 	empty := content.Root(nil)
 	for _, id := range ids {
@@ -99,6 +98,37 @@ func (c *Catalog) RestrictPaths(r Restriction, paths []string, ids []content.ID)
 	})
 }
 
+// prepareRestrictionKeys returns the keys under which the restriction of these paths is stored. These are the typed and the real
+// form, so that it outlasts a change of a link, and the other spellings whose restriction it replaces.
+func (c *Catalog) prepareRestrictionKeys(paths []string, cause Cause) (keys [][]byte, _ error) {
+	var remembered []string
+	for _, path := range paths {
+		if path == "" {
+			continue
+		}
+
+		place := c.Spellings.FindEntry(path)
+		if cause == CauseUser {
+			place = c.Spellings.Find(path)
+			remembered = append(remembered, path) // its directory may become a link later
+		} else if len(place) > 1 {
+			remembered = append(remembered, c.Spellings.FindAlias(path))
+		}
+
+		for _, spelled := range c.Spellings.ListSpellings(place) {
+			if spelled == path || spelled == place.Real() || c.hasRestrictionUnder(spelled) {
+				keys = append(keys, restrictionKeyOfPath(spelled))
+			}
+		}
+	}
+	return keys, c.rememberSpellings(slices.Compact(remembered)...)
+}
+
+func (c *Catalog) hasRestrictionUnder(path string) bool {
+	r, err := c.RestrictionUnder(path)
+	return r != nil || err != nil
+}
+
 // encodeNarrowed returns the stored form of a restriction that satisfies both r and the stored one, which may be nil.
 func encodeNarrowed(r Restriction, stored []byte) ([]byte, error) {
 	old, err := decodeScope(stored)
@@ -109,23 +139,50 @@ func encodeNarrowed(r Restriction, stored []byte) ([]byte, error) {
 	return json.Marshal(storedScope{Scope: *scope, Bounds: scope.Bounds, Cause: r.Cause})
 }
 
-// RestrictionAt returns the recorded restriction of path, or nil if there is none.
+// RestrictionAt returns the recorded restriction of the place at path, or nil if there is none.
 func (c *Catalog) RestrictionAt(path string) (*Restriction, error) {
 	if !c.mayHaveRestrictions() {
 		return nil, nil
 	}
-	return queryInReadTx(c.db, func(tx *bbolt.Tx) (*Restriction, error) {
-		return decodeRestriction(getOptional(tx, bucketRestricted, restrictionKeyOfPath(path)))
+	return c.RestrictionUnder(c.ListSpellings(path)...)
+}
+
+// RestrictionUnder combines the restrictions that are stored under exactly these paths. It returns nil if there are none.
+func (c *Catalog) RestrictionUnder(paths ...string) (*Restriction, error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (all *Restriction, _ error) {
+		for _, path := range paths {
+			one, err := decodeRestriction(getOptional(tx, bucketRestricted, restrictionKeyOfPath(path)))
+			if err != nil {
+				return nil, err
+			}
+			all = combineRestrictions(all, one)
+		}
+		return all, nil
 	})
+}
+
+// combineRestrictions returns a restriction that satisfies both. Each may be nil.
+func combineRestrictions(a, b *Restriction) *Restriction {
+	if a == nil || b == nil || *a == *b {
+		return cmp.Or(a, b)
+	}
+	if b.Cause == CauseUser && a.Cause != CauseUser {
+		a, b = b, a
+	}
+	return &Restriction{*report.Both(&a.Scope, &b.Scope), a.Cause}
 }
 
 func (c *Catalog) mayHaveRestrictions() bool {
 	return c.db.mayHaveEntries(&c.db.facts.hasRestrictions, bucketRestricted)
 }
 
-// RestrictedAt returns the recorded scope of path, or nil if there is none.
+// RestrictedAt returns the scope of RestrictionAt, or nil.
 func (c *Catalog) RestrictedAt(path string) (*report.Scope, error) {
-	return c.recordedRestriction(func() [][]byte { return [][]byte{restrictionKeyOfPath(path)} })
+	r, err := c.RestrictionAt(path)
+	if r == nil {
+		return nil, err
+	}
+	return &r.Scope, err
 }
 
 // Restricted returns the recorded scope of a content ID, or nil if there is none.
@@ -175,9 +232,12 @@ func decodeRestriction(data []byte) (*Restriction, error) {
 	return &Restriction{stored.Scope, stored.Cause}, err
 }
 
-// Unrestrict deletes the recorded scopes of path and of these content IDs.
+// Unrestrict deletes the recorded scopes of path and of these content IDs. It does not follow a link at the end of path.
 func (c *Catalog) Unrestrict(path string, ids ...content.ID) error {
-	keys := [][]byte{restrictionKeyOfPath(path)}
+	var keys [][]byte
+	for _, spelled := range c.listEntrySpellings(path) {
+		keys = append(keys, restrictionKeyOfPath(spelled))
+	}
 	for _, id := range ids {
 		keys = append(keys, restrictionKeyOfID(id))
 	}

@@ -14,22 +14,48 @@ import (
 // The user sees one row for each path, and names it in commands such as rm. The row is the record that reaches furthest: the
 // share, or else the newest record of a pin, or else that of an offer or a link.
 
-// RowAt returns the row of path.
+// RowAt returns the row of path, which may be stored under any result of ListNamesakes.
 func (c *Catalog) RowAt(path string) (_ Record, ok bool, _ error) {
-	r, err := queryInReadTx(c.db, func(tx *bbolt.Tx) (Record, error) {
-		row, err := loadByOwner(tx, report.Owner{}, path)
-		if err != nil || row.Key != 0 {
-			return row, err
-		}
-		owned, err := loadOwned(tx, ownedPrefix(path))
-		for _, r := range owned {
-			if r.IsForPin() || !row.IsForPin() {
-				row = r
+	return c.findRow(c.ListNamesakes(path))
+}
+
+// RowOfPlace is like RowAt. If path has no row, it returns that of another name of the same place.
+func (c *Catalog) RowOfPlace(path string) (_ Record, ok bool, _ error) {
+	if r, ok, err := c.RowAt(path); ok || err != nil {
+		return r, ok, err
+	}
+	return c.findRow(c.ListSpellings(path))
+}
+
+func (c *Catalog) findRow(paths []string) (_ Record, ok bool, _ error) {
+	r, err := queryInReadTx(c.db, func(tx *bbolt.Tx) (row Record, _ error) {
+		for _, path := range paths {
+			shared, err := loadByOwner(tx, report.Owner{}, path)
+			if err != nil || shared.Key != 0 {
+				return shared, err
+			}
+
+			owned, err := loadOwned(tx, ownedPrefix(path))
+			if err != nil {
+				return row, err
+			}
+			for _, r := range owned {
+				if reachesFurther(r, row) {
+					row = r
+				}
 			}
 		}
-		return row, err
+		return row, nil
 	})
 	return r, r.Key != 0, err
+}
+
+// reachesFurther compares two owned records.
+func reachesFurther(a, b Record) bool {
+	if a.IsForPin() != b.IsForPin() {
+		return a.IsForPin()
+	}
+	return a.Key > b.Key
 }
 
 // IsRow reports whether r is the row of its path.

@@ -136,21 +136,42 @@ func (c *Catalog) PutSaved(dir SavedDir) error {
 	for _, v := range slices.Concat(dir.Files, dir.Others, dir.Found) {
 		value = append(value, v[:]...)
 	}
-	key := sha256.Sum256([]byte(dir.Path))
-	deleted := c.findDeletedDirs(key[:])
+	return c.putByHash(bucketSaved, dir.Path, value, c.findDeletedDirs(hashPath(dir.Path)))
+}
+
+func hashPath(path string) []byte {
+	digest := sha256.Sum256([]byte(path))
+	return digest[:]
+}
+
+// putByHash stores the record of path in place of those of its other spellings, and deletes those of the paths in deleted.
+func (c *Catalog) putByHash(bucket []byte, path string, value []byte, deleted []string) error {
+	if err := c.rememberSpellings(c.Spellings.FindAlias(path)); err != nil {
+		return err
+	}
+
 	return c.db.Update(func(tx *bbolt.Tx) error {
-		b, err := tx.CreateBucketIfNotExists(bucketSaved)
+		b, err := tx.CreateBucketIfNotExists(bucket)
 		if err != nil {
 			return err
 		}
-		for _, path := range deleted {
-			other := sha256.Sum256([]byte(path))
-			if err := deleteCounted(b, other[:]); err != nil {
+		for _, other := range slices.Concat(deleted, c.listEntrySpellings(path)[1:]) {
+			if err := deleteCounted(b, hashPath(other)); err != nil {
 				return err
 			}
 		}
-		return putCounted(b, key[:], value)
+		return putCounted(b, hashPath(path), value)
 	})
+}
+
+// getByHash returns the record that a bucket has under any spelling of path, or nil.
+func (c *Catalog) getByHash(tx *bbolt.Tx, bucket []byte, path string) []byte {
+	for _, spelled := range c.listEntrySpellings(path) {
+		if value := getOptional(tx, bucket, hashPath(spelled)); value != nil {
+			return value
+		}
+	}
+	return nil
 }
 
 // findDeletedDirs examines the records after a key. It leaves out a directory whose parent is missing too, because its disk
@@ -183,9 +204,8 @@ func decodeSavedHead(value []byte) (head savedHead, versions []byte, ok bool) {
 // Saved returns the record of the directory at path. A record that can't be read counts as none, so that all files in the
 // directory count as the user's.
 func (c *Catalog) Saved(path string) (dir SavedDir, ok bool) {
-	key := sha256.Sum256([]byte(path))
 	c.db.View(func(tx *bbolt.Tx) error {
-		head, encoded, valid := decodeSavedHead(getOptional(tx, bucketSaved, key[:]))
+		head, encoded, valid := decodeSavedHead(c.getByHash(tx, bucketSaved, path))
 		if !valid {
 			return nil
 		}
@@ -203,21 +223,13 @@ func (c *Catalog) Saved(path string) (dir SavedDir, ok bool) {
 
 // PutSavedFile records the content of a single file that a download has written.
 func (c *Catalog) PutSavedFile(path string, id content.ID) error {
-	key := sha256.Sum256([]byte(path))
-	return c.db.Update(func(tx *bbolt.Tx) error {
-		b, err := tx.CreateBucketIfNotExists(bucketFetched)
-		if err != nil {
-			return err
-		}
-		return putCounted(b, key[:], id[:])
-	})
+	return c.putByHash(bucketFetched, path, id[:], nil)
 }
 
 // SavedFile returns the content that PutSavedFile has recorded. It is zero if there is no readable record.
 func (c *Catalog) SavedFile(path string) (id content.ID) {
-	key := sha256.Sum256([]byte(path))
 	c.db.View(func(tx *bbolt.Tx) error {
-		copy(id[:], getOptional(tx, bucketFetched, key[:]))
+		copy(id[:], c.getByHash(tx, bucketFetched, path))
 		return nil
 	})
 	return id
@@ -235,13 +247,12 @@ const (
 // CompareWithSaved compares a new download with the directory that was last saved at this path, also by an earlier version
 // of this program.
 func (c *Catalog) CompareWithSaved(path string, name names.Name, id content.ID) (at Copy) {
-	key := sha256.Sum256([]byte(path))
 	digest := name.Digest()
 	c.db.View(func(tx *bbolt.Tx) error {
-		value := getOptional(tx, bucketTargets, key[:])
+		value := c.getByHash(tx, bucketTargets, path)
 		named := bytes.HasPrefix(value, digest[:])
 		same := bytes.HasSuffix(value, id[:])
-		if head, _, ok := decodeSavedHead(getOptional(tx, bucketSaved, key[:])); ok {
+		if head, _, ok := decodeSavedHead(c.getByHash(tx, bucketSaved, path)); ok {
 			named = head.Name.Digest() == digest
 			same = head.ID == id
 		}

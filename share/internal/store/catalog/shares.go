@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -77,6 +78,7 @@ func (c *Catalog) Finish(r *Record, rest ...HashedFile) error {
 // MakeLive is like Finish, but does not remove the previous share, because that may take long. It returns the
 // key of the previous share, or 0.
 func (c *Catalog) MakeLive(r *Record, rest ...HashedFile) (old Key, err error) {
+	c.Spellings.Add(r.Path)
 	r.Stage = r.finalStage()
 	given := r.Key
 	err = c.updateBatched(func(tx *bbolt.Tx) (err error) {
@@ -211,7 +213,7 @@ func (c *Catalog) RemoveUntil(ctx context.Context, key Key) error {
 				return err
 			}
 			if !more {
-				return tx.Bucket(bucketShares).Delete(key.Bytes())
+				return errors.Join(deleteInherited(tx, key), tx.Bucket(bucketShares).Delete(key.Bytes()))
 			}
 			if r.Stage == stageRemoving {
 				return nil
@@ -360,6 +362,12 @@ func isWithdrawn(tx *bbolt.Tx, name [32]byte) bool {
 // AddNew adds the shares whose path and name are new to the catalog, in one transaction, and sets the field
 // Added of their files. The caller must have called Encode for each file.
 func (c *Catalog) AddNew(files []*NewFile) error {
+	paths := make([]string, len(files))
+	for i, f := range files {
+		paths[i] = f.Record.Path
+	}
+	c.Spellings.Add(paths...)
+
 	return c.updateBatched(func(tx *bbolt.Tx) (err error) {
 		for _, f := range files {
 			f.Added = isNewPathAndName(tx, f.Record.Path, f.Record.Name)
@@ -410,6 +418,11 @@ func (c *Catalog) ReadPaths(paths []string, of []names.Name) ([]PathRecords, err
 				return nil, err
 			}
 			all[i].New = all[i].Share.Key == 0 && isNewPathAndName(tx, path, of[i])
+
+			isShared := func(other string) bool { return tx.Bucket(bucketPaths).Get([]byte(other)) != nil }
+			if slices.ContainsFunc(c.ListSpellings(path)[1:], isShared) {
+				all[i].New = false
+			}
 		}
 		return all, nil
 	})

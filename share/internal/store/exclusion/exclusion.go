@@ -1,6 +1,6 @@
 // Package exclusion answers: what stays out of this directory? add, send, links and pin all ask it.
 //
-// An exclusion belongs to its path. So the --exclude and the ignore files of a share also apply to a command for a directory
+// An exclusion belongs to its place. So the --exclude and the ignore files of a share also apply to a command for a directory
 // inside that share or around it. They never apply to the path of the command itself, because the user has typed that. A record
 // keeps the exclusions under which it was made, even if their share ends or drops them, because it may be for other people. A new
 // command only names those of a share that has ended.
@@ -10,13 +10,12 @@
 package exclusion
 
 import (
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
@@ -27,11 +26,14 @@ type Query struct {
 	Own *catalog.Exclusion
 	// Kept has the exclusions under which an earlier version of the same record was made. They apply in addition.
 	Kept []catalog.Exclusion
+	// Refreshed is the share that gets a new version without a command of the user, or 0.
+	Refreshed catalog.Key
 }
 
 // Rules are the exclusions that reach one directory.
 type Rules struct {
-	spellings []string // of the directory: as it was typed, and without symbolic links
+	root      spelling.Forms
+	spellings *spelling.Index
 	inherited []catalog.Exclusion
 	ended     []catalog.Exclusion
 	own       catalog.Exclusion // without patterns, which the walk applies itself
@@ -40,50 +42,84 @@ type Rules struct {
 
 // Find returns the rules for a directory, as they are now.
 func Find(c *catalog.Catalog, q Query) (Rules, error) {
-	r := newRules(q.Dir, nil)
-	var present, ended []catalog.Exclusion
-	for _, dir := range r.spellings {
-		records, err := c.RecordsAround(dir)
-		if err != nil {
-			return r, err
-		}
-		for _, record := range records {
-			if e, ok := OfShare(record); ok {
-				present = append(present, e)
-			}
-		}
+	r := newRules(c.Spellings, q.Dir, nil)
+	c.Spellings.Load(listDirs(q.Kept))
 
-		more, err := c.LastExclusionsAround(dir)
-		if err != nil {
-			return r, err
-		}
-		ended = append(ended, more...)
+	remembered, err := c.LastExclusionsAround(q.Dir)
+	if err != nil {
+		return r, err
+	}
+	present, err := r.listPresent(c, remembered)
+	if err != nil {
+		return r, err
 	}
 
 	r.renamed = newRenamedDirs(c, q)
-	for dir, below := r.findOnDisk("."), ""; dir != below; dir, below = filepath.Dir(dir), dir {
-		switch e, binds := r.renamed.find(dir); {
-		case e.Dir == "":
-		case binds:
-			present = append(present, e)
-		default:
-			ended = append(ended, e)
-		}
+	for dir, below := r.root.Real(), ""; dir != below; dir, below = filepath.Dir(dir), dir {
+		binding, ended := r.renamed.find(dir)
+		present = append(present, binding...)
+		remembered = append(remembered, ended...)
 	}
 
-	r.choose(q, present, ended)
+	r.choose(q, present, remembered)
 	return r, nil
+}
+
+func listDirs(list []catalog.Exclusion) (dirs []string) {
+	for _, e := range list {
+		dirs = append(dirs, e.Dir)
+	}
+	return dirs
+}
+
+// listPresent returns the exclusions of the shares around the root. Their marks are those of the remembered ones, because the
+// directories may have moved.
+func (r Rules) listPresent(c *catalog.Catalog, remembered []catalog.Exclusion) (present []catalog.Exclusion, _ error) {
+	marked := map[string]catalog.Exclusion{}
+	for _, e := range remembered {
+		marked[e.Dir] = e
+	}
+
+	records, err := c.RecordsAround(r.root[0])
+	for _, record := range records {
+		e, ok := OfShare(record)
+		if !ok {
+			continue
+		}
+
+		e.Mark = marked[e.Dir].Mark
+		e.Samples = marked[e.Dir].Samples
+		if e.Mark.Number == 0 && r.hasRules(e) {
+			e = WithMark(e)
+		}
+		present = append(present, e)
+	}
+	return present, err
+}
+
+// hasRules reports whether e has patterns, or may have ignore files that a walk would not find.
+func (r Rules) hasRules(e catalog.Exclusion) bool {
+	return len(e.Patterns) > 0 || slices.ContainsFunc(r.locate(e.Dir), func(at position) bool { return at.toRoot != "" })
 }
 
 // Restore returns the rules under which a record was made. inherited is a result of Rules.ListInherited.
 func Restore(c *catalog.Catalog, dir string, inherited []catalog.Exclusion) Rules {
-	r := newRules(dir, inherited)
+	r := newRules(c.Spellings, dir, inherited)
 	r.renamed = newRenamedDirs(c, Query{Dir: dir, Kept: inherited})
 	return r
 }
 
-func newRules(dir string, inherited []catalog.Exclusion) Rules {
-	return Rules{spellings: slices.Compact([]string{dir, disk.ResolveExistingLinks(dir)}), inherited: inherited}
+// Only returns the rules that one exclusion makes for a directory.
+func Only(c *catalog.Catalog, dir string, e catalog.Exclusion) Rules {
+	r := newRules(c.Spellings, dir, nil)
+	r.choose(Query{Dir: dir}, []catalog.Exclusion{e}, nil)
+	return r
+}
+
+func newRules(spellings *spelling.Index, dir string, inherited []catalog.Exclusion) Rules {
+	spellings.Add(dir)
+	spellings.Load(listDirs(inherited))
+	return Rules{root: spellings.Find(dir), spellings: spellings, inherited: inherited}
 }
 
 // OfShare returns false unless the user has added r as a directory.
@@ -96,27 +132,41 @@ func OfShare(r catalog.Record) (_ catalog.Exclusion, ok bool) {
 }
 
 // choose takes the exclusions of the present shares, and the kept ones that say more. The others have ended.
-func (r *Rules) choose(q Query, present, ended []catalog.Exclusion) {
+func (r *Rules) choose(q Query, present, remembered []catalog.Exclusion) {
 	if q.Own != nil {
 		r.own = catalog.Exclusion{Dir: q.Dir, Places: q.Own.Places}
 	}
 
+	hasShare := map[string]bool{}
 	for _, e := range slices.Concat(present, q.Kept) {
-		isReplaced := q.Own != nil && e.Dir == q.Dir
-		hasIgnoreFilesAbove := r.locate(e.Dir).toRoot != ""
-		isCovered := slices.ContainsFunc(r.inherited, func(other catalog.Exclusion) bool { return covers(other, e) })
-		if !isReplaced && !isCovered && (len(e.Patterns) > 0 || hasIgnoreFilesAbove) {
-			r.inherited = append(r.inherited, e)
-		}
+		hasShare[r.spellings.Find(e.Dir).Real()] = true
 	}
-	slices.SortStableFunc(r.inherited, func(a, b catalog.Exclusion) int { return strings.Compare(a.Dir, b.Dir) })
-
-	for _, e := range ended {
-		isSame := func(other catalog.Exclusion) bool { return other.Dir == e.Dir }
-		if !slices.ContainsFunc(present, isSame) && !slices.ContainsFunc(q.Kept, isSame) {
+	for _, e := range remembered {
+		if !hasShare[r.spellings.Find(e.Dir).Real()] {
 			r.ended = append(r.ended, e)
 		}
 	}
+
+	isReplaced := func(e catalog.Exclusion) bool { return q.Own != nil && e.Dir == q.Dir }
+	all := slices.Concat(slices.DeleteFunc(present, isReplaced), q.Kept)
+	r.inherited = Merge(slices.DeleteFunc(all, func(e catalog.Exclusion) bool { return !r.hasRules(e) }))
+}
+
+// Merge sorts exclusions by their directories, and drops each one that an earlier one covers.
+func Merge(lists ...[]catalog.Exclusion) (merged []catalog.Exclusion) {
+	all := slices.Concat(lists...)
+	slices.SortStableFunc(all, func(a, b catalog.Exclusion) int { return strings.Compare(a.Dir, b.Dir) })
+
+	firstOfDir := 0
+	for _, e := range all {
+		if len(merged) > 0 && merged[firstOfDir].Dir != e.Dir {
+			firstOfDir = len(merged)
+		}
+		if !slices.ContainsFunc(merged[firstOfDir:], func(other catalog.Exclusion) bool { return covers(other, e) }) {
+			merged = append(merged, e)
+		}
+	}
+	return merged
 }
 
 // covers reports whether a has the directory and all patterns of b.
@@ -125,118 +175,30 @@ func covers(a, b catalog.Exclusion) bool {
 	return a.Dir == b.Dir && !slices.ContainsFunc(b.Patterns, isMissing)
 }
 
-// ListInherited returns what a record must store for Query.Kept and Restore.
-func (r Rules) ListInherited() []catalog.Exclusion { return r.inherited }
+// ListInherited returns what a record must store for Query.Kept and Restore. After a walk, that includes the exclusions of the
+// directories that were moved into the root, or renamed in it.
+func (r Rules) ListInherited() []catalog.Exclusion {
+	return Merge(r.inherited, r.renamed.listApplied())
+}
 
 // position says where a directory is, seen from the root of a walk. Both paths end in '/' unless they are empty.
 type position struct {
 	toRoot   string // for a directory above the root
 	fromRoot string // for one below it
-	isApart  bool
 }
 
-func (r Rules) locate(dir string) position {
-	for _, root := range r.spellings {
-		if local, ok := findInside(dir, root); ok {
-			return position{toRoot: local}
-		}
-		if local, ok := findInside(root, dir); ok {
-			return position{fromRoot: local}
-		}
-	}
-	return position{isApart: true}
-}
-
-// findInside returns the path from dir to inner, which ends in '/', or "" if they are the same.
-func findInside(dir, inner string) (local string, ok bool) {
-	local, err := filepath.Rel(dir, inner)
-	switch {
-	case err != nil || !filepath.IsLocal(local):
-		return "", false
-	case local == ".":
-		return "", true
-	}
-	return filepath.ToSlash(local) + "/", true
-}
-
-// ForWalk returns the rules in the form of package disk. The walk records in the findings what they have done.
-func (r Rules) ForWalk(found *Findings) disk.Inherited {
-	w := disk.Inherited{Above: r.listDirsAbove()}
-	w.NoteIgnored = func(local string, isDir bool, by disk.DirAbove) {
-		found.note(cause{ignoredAbove, filepath.Join(by.Dir, disk.IgnoreFile)}, local, isDir)
+// locate returns no position for a directory that does not overlap the root.
+func (r Rules) locate(dir string) (found []position) {
+	place := r.spellings.Find(dir)
+	if place.IsSame(r.root) {
+		return []position{{}}
 	}
 
-	excluding := slices.Concat(r.compile(movedInside, r.own), r.compile(excludedByShare, r.inherited...))
-	ended := r.compile(onceExcluded, r.ended...)
-	if len(excluding)+len(ended) == 0 && r.renamed == nil {
-		return w
+	for _, local := range spelling.Locate(place, r.root) {
+		found = append(found, position{toRoot: filepath.ToSlash(local) + "/"})
 	}
-
-	isRenamed := map[string]bool{}
-	w.Excludes = func(local string, isDir bool) bool {
-		if isDir && !isRenamed[local] { // a walk asks about a directory before its entries
-			switch e, binds := r.renamed.find(r.findOnDisk(local)); {
-			case e.Dir == "":
-			case binds:
-				isRenamed[local] = true
-				excluding = append(excluding, r.compile(excludedByShare, e)...)
-			default:
-				isRenamed[local] = true
-				ended = append(ended, r.compile(onceExcluded, e)...)
-			}
-		}
-		return found.noteFirstMatch(excluding, local, isDir)
+	for _, local := range spelling.Locate(r.root, place) {
+		found = append(found, position{fromRoot: filepath.ToSlash(local) + "/"})
 	}
-	w.NoteIncluded = func(local string, isDir bool) { found.noteFirstMatch(ended, local, isDir) }
-	return w
-}
-
-// findOnDisk returns the absolute path of an entry of the walk, without the symbolic links above its root.
-func (r Rules) findOnDisk(local string) string {
-	return filepath.Join(r.spellings[len(r.spellings)-1], filepath.FromSlash(local))
-}
-
-// listDirsAbove returns the directories from the outermost share down to the parent of the root.
-func (r Rules) listDirsAbove() (dirs []disk.DirAbove) {
-	var next disk.DirAbove
-	for _, e := range r.inherited {
-		if toRoot := r.locate(e.Dir).toRoot; len(toRoot) > len(next.ToRoot) {
-			next = disk.DirAbove{Dir: e.Dir, ToRoot: toRoot}
-		}
-	}
-
-	for next.ToRoot != "" {
-		dirs = append(dirs, next)
-		step, rest, _ := strings.Cut(next.ToRoot, "/")
-		next = disk.DirAbove{Dir: filepath.Join(next.Dir, step), ToRoot: rest}
-	}
-	return dirs
-}
-
-// rule is one exclusion, for the paths of a walk.
-type rule struct {
-	cause   cause
-	matches disk.Filter
-}
-
-func (r Rules) compile(kind causeKind, list ...catalog.Exclusion) (rules []rule) {
-	for _, e := range list {
-		at := r.locate(e.Dir)
-		if at.isApart || len(e.Patterns)+len(e.Places) == 0 {
-			continue
-		}
-
-		matchesPattern := disk.NewFilter(e.Dir, e.Patterns)
-		matches := func(local string, isDir bool) bool {
-			inner, isInside := strings.CutPrefix(local, at.fromRoot)
-			if isInside && matchesPattern(at.toRoot+inner, isDir) {
-				return true
-			}
-			return slices.ContainsFunc(e.Places, func(p catalog.Place) bool {
-				return p.Name == path.Base(local) && isAtPlace(p, r.findOnDisk(local))
-			})
-		}
-		rules = append(rules, rule{cause{kind, e.Dir}, matches})
-	}
-	return rules
+	return found
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -84,7 +85,7 @@ func TestWhatStaysOutOfADirectory(t *testing.T) {
 		"one outside any share": {dir: "ignoring/b", want: []string{"x", "y"}},
 	} {
 		dir := filepath.Join(top, x.dir)
-		r := newRules(dir, nil)
+		r := newRules(spelling.NewIndex(), dir, nil)
 		r.choose(Query{Dir: dir, Kept: x.kept}, x.present, x.ended)
 
 		files, keys := walk(t, dir, r)
@@ -108,7 +109,7 @@ func TestNamedEntryStaysOutAfterARename(t *testing.T) {
 	}
 	e.Places = UpdatePlaces(e)
 
-	files, _ := walk(t, dir, newRules(dir, []catalog.Exclusion{e}))
+	files, _ := walk(t, dir, newRules(spelling.NewIndex(), dir, []catalog.Exclusion{e}))
 	if want := []string{"Rome/open/b", "Rome/x.raw", "other/private/c"}; !slices.Equal(files, want) {
 		t.Errorf("the files are %q, want %q", files, want)
 	}

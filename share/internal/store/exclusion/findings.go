@@ -35,6 +35,7 @@ const (
 	movedInside
 	onceExcluded
 	privateDownload
+	linkToHidden
 )
 
 // wordings has the key and the text of each kind of cause. The arguments are the entries and the path of the cause.
@@ -44,12 +45,16 @@ var wordings = map[causeKind]struct{ key, format string }{
 	movedInside:     {"add.excluded_moved", "still left out after a folder was renamed: %[1]s"},
 	onceExcluded:    {"add.once_excluded", "included, although your earlier share %[2]s left it out: %[1]s"},
 	privateDownload: {"add.private_included", "included, although it was sent to you privately: %[1]s"},
+	linkToHidden:    {"add.link_to_hidden", "symbolic links to hidden folders are left out: %[1]s; to pass one on, name its own path"},
 }
 
 // NotePrivateDownload records that a private download is included.
 func (f *Findings) NotePrivateDownload(local string, isDir bool) {
 	f.note(cause{kind: privateDownload}, local, isDir)
 }
+
+// NoteLinkToHidden records that a symbolic link is left out because it leads to a hidden directory.
+func (f *Findings) NoteLinkToHidden(local string) { f.note(cause{kind: linkToHidden}, local, false) }
 
 // noteFirstMatch reports whether one of the rules matches an entry.
 func (f *Findings) noteFirstMatch(rules []rule, local string, isDir bool) bool {

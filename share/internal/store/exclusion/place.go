@@ -7,6 +7,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
 )
 
 // A pattern such as 2026/private names one entry, and would lose it when 2026 is renamed. So a share also records which entry that
@@ -44,7 +45,7 @@ func UpdatePlaces(e catalog.Exclusion) (places []catalog.Place) {
 // dropVacant returns the places at which dir has an entry, or may get one. If a part of dir can't be read, it returns all.
 func dropVacant(dir string, places []catalog.Place) (kept []catalog.Place) {
 	isPresent := map[catalog.EntryMark]bool{}
-	err := filepath.WalkDir(disk.ResolveExistingLinks(dir), func(path string, e fs.DirEntry, err error) error {
+	err := filepath.WalkDir(spelling.Real(dir), func(path string, e fs.DirEntry, err error) error {
 		if err == nil && e.IsDir() {
 			isPresent[readMark(path)] = true
 		}
@@ -69,7 +70,7 @@ func findPlace(dir, pattern string, isExcluded disk.Filter) (_ catalog.Place, ok
 	if !ok {
 		return catalog.Place{}, false
 	}
-	path := filepath.Join(disk.ResolveExistingLinks(dir), filepath.FromSlash(local))
+	path := filepath.Join(spelling.Real(dir), filepath.FromSlash(local))
 	info, err := disk.Lstat(path)
 	if err != nil || !isExcluded(local, info.IsDir()) {
 		return catalog.Place{}, false

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
 )
 
 func TestNamedEntryStaysOutInEveryRenamedParent(t *testing.T) {
@@ -21,7 +22,7 @@ func TestNamedEntryStaysOutInEveryRenamedParent(t *testing.T) {
 		}
 	}
 
-	if files, _ := walk(t, dir, newRules(dir, []catalog.Exclusion{e})); len(files) != months {
+	if files, _ := walk(t, dir, newRules(spelling.NewIndex(), dir, []catalog.Exclusion{e})); len(files) != months {
 		t.Errorf("the files are %q, want only the b of each month", files)
 	}
 }

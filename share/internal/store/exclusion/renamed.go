@@ -1,52 +1,165 @@
 package exclusion
 
 import (
+	"path/filepath"
 	"slices"
+	"sync"
+	"unicode/utf8"
 
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
 )
 
-// renamedDirs recognizes the directory of a share at another path, where its exclusion still applies. A nil *renamedDirs
-// recognizes none.
+// An exclusion follows its directory to another path on the same disk. Like a place, that directory is recognized by readMark.
+
+// samplesMax is the length of Exclusion.Samples.
+const samplesMax = 16
+
+// WithMark returns e with the mark of the directory that is at its path now.
+func WithMark(e catalog.Exclusion) catalog.Exclusion {
+	e.Mark = readMark(spelling.Real(e.Dir))
+	e.Samples = nil
+	if e.Mark.Number != 0 && e.Mark.Born == 0 {
+		e.Samples = readSamples(e.Dir)
+	}
+	return e
+}
+
+// readSamples returns nil if dir is empty, or can't be read.
+func readSamples(dir string) (samples []string) {
+	f, err := osfile.Open(dir)
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+
+	names, _ := f.Readdirnames(samplesMax)
+	return slices.Sorted(slices.Values(slices.DeleteFunc(names, func(name string) bool { return !utf8.ValidString(name) })))
+}
+
+// hasSample reports whether dir, which has the mark of e, also has one of its samples.
+func hasSample(e catalog.Exclusion, dir string) bool {
+	exists := func(name string) bool { return !disk.IsGone(filepath.Join(dir, name)) }
+	return len(e.Samples) == 0 || slices.ContainsFunc(e.Samples, exists)
+}
+
+// RememberEnd records the exclusion of a share that is about to end.
+func RememberEnd(c *catalog.Catalog, r catalog.Record) error {
+	e, _ := OfShare(r)
+	if len(e.Patterns) == 0 {
+		return nil
+	}
+	last, err := c.LastExclusionUnder(e.Dir)
+	if err != nil {
+		return err
+	}
+
+	e = WithMark(e)
+	e.WasMoved = e.Mark.Number == 0 || e.Mark != last.Mark
+	if e.WasMoved && last.Mark.Number != 0 {
+		e.Mark = last.Mark
+		e.Samples = last.Samples
+	}
+	return c.RememberExclusion(e)
+}
+
+// renamedDirs recognizes the directories of exclusions at other paths. A nil *renamedDirs recognizes none.
 type renamedDirs struct {
 	catalog *catalog.Catalog
 	query   Query
+	kept    map[catalog.EntryMark][]catalog.Exclusion
+
+	mu      sync.Mutex
+	applied []catalog.Exclusion // guarded by mu: the binding results of find
 }
 
 // newRenamedDirs returns nil if there is nothing to recognize, which spares a walk a look at each directory.
 func newRenamedDirs(c *catalog.Catalog, q Query) *renamedDirs {
-	if has, err := c.HasExclusions(); !has && err == nil {
+	if has, err := c.HasExclusions(); !has && err == nil && len(q.Kept) == 0 {
 		return nil
 	}
-	return &renamedDirs{c, q}
+
+	d := &renamedDirs{catalog: c, query: q, kept: map[catalog.EntryMark][]catalog.Exclusion{}}
+	for _, e := range q.Kept {
+		d.kept[e.Mark] = append(d.kept[e.Mark], e)
+	}
+	return d
 }
 
-// find returns the exclusion that dir has had under another path, with dir as its directory. It returns the zero value if there is
-// none, or if dir has a share of its own. binds is false if the share has ended.
+// find returns the exclusions that the directory at a real path has had under other paths, each with dir as its directory.
 //
 // It ignores errors of the catalog, after which no record can be stored either.
-func (d *renamedDirs) find(dir string) (_ catalog.Exclusion, binds bool) {
+func (d *renamedDirs) find(dir string) (binding, ended []catalog.Exclusion) {
 	if d == nil {
-		return catalog.Exclusion{}, false
+		return nil, nil
 	}
-	e, _ := d.catalog.ExclusionOfRenamed(dir)
-	if e.Dir == "" || e.Dir == dir || d.isShared(dir) {
-		return catalog.Exclusion{}, false
+	mark := readMark(dir)
+	if mark.Number == 0 {
+		return nil, nil
 	}
-
-	isBeingReplaced := d.query.Own != nil && (e.Dir == d.query.Dir || dir == d.query.Dir)
-	if isBeingReplaced {
-		return catalog.Exclusion{}, false
+	moveHere := func(e catalog.Exclusion) catalog.Exclusion {
+		return catalog.Exclusion{Dir: dir, Patterns: e.Patterns, Places: e.Places, Mark: mark, Samples: e.Samples}
 	}
 
+	for _, e := range d.kept[mark] {
+		if d.hasMovedTo(e, dir) {
+			binding = append(binding, moveHere(e))
+		}
+	}
+
+	switch e, _ := d.catalog.LastExclusionByMark(mark); {
+	case e.Dir == "" || !d.hasMovedTo(e, dir) || d.isReplaced(e, dir):
+	case d.binds(e, dir):
+		binding = append(binding, moveHere(e))
+	default:
+		ended = append(ended, moveHere(e))
+	}
+
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.applied = append(d.applied, binding...)
+	return binding, ended
+}
+
+// hasMovedTo is called for a directory with the mark of e.
+func (d *renamedDirs) hasMovedTo(e catalog.Exclusion, dir string) bool {
+	return !d.catalog.IsSamePlace(e.Dir, dir) && hasSample(e, dir)
+}
+
+// isReplaced reports whether dir has a share of its own, or whether the query is for the successor of e.
+func (d *renamedDirs) isReplaced(e catalog.Exclusion, dir string) bool {
+	isQueried := func(path string) bool { return d.query.Own != nil && d.catalog.IsSamePlace(path, d.query.Dir) }
+	return d.isShared(dir) || isQueried(e.Dir) || isQueried(dir)
+}
+
+// binds reports whether an exclusion still applies to its directory, which is now at dir.
+func (d *renamedDirs) binds(e catalog.Exclusion, dir string) bool {
 	isKept := slices.ContainsFunc(d.query.Kept, func(kept catalog.Exclusion) bool { return kept.Dir == e.Dir })
-	binds = isKept || d.isShared(e.Dir)
-	e.Dir = dir
-	return e, binds
+	if isKept || d.isShared(e.Dir) {
+		return true
+	}
+	if !e.WasMoved || d.query.Refreshed == 0 {
+		return false
+	}
+
+	// The directory has moved while it was shared, and its share has ended before a scan could see it.
+	wasSeen, _ := d.catalog.HasFilesAt(d.query.Refreshed, dir)
+	return !wasSeen
 }
 
 func (d *renamedDirs) isShared(dir string) bool {
-	r, _, _ := d.catalog.ByPath(dir)
+	r, _, _ := d.catalog.StrictestShareAt(dir)
 	_, ok := OfShare(r)
 	return ok
+}
+
+func (d *renamedDirs) listApplied() []catalog.Exclusion {
+	if d == nil {
+		return nil
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Clone(d.applied)
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -203,6 +204,20 @@ func (f *File) Entry(p names.Path) (e names.Entry, ok bool, err error) {
 	}
 	e, err = names.ParseEntry(line)
 	return e, err == nil, err
+}
+
+// EntriesBelow is like Entries, but reads only those in a directory. The empty path stands for the top.
+func (f *File) EntriesBelow(dir names.Path) iter.Seq2[names.Entry, error] {
+	if dir == "" {
+		return f.Entries()
+	}
+
+	from, _, errOfStart := findLine(f, dir+"/", entryPath)
+	to, _, errOfEnd := findLine(f, dir+"0", entryPath) // '0' follows '/'
+	if err := cmp.Or(errOfStart, errOfEnd); err != nil {
+		return func(yield func(names.Entry, error) bool) { yield(names.Entry{}, err) }
+	}
+	return names.ReadListing(io.NewSectionReader(f.file, from, to-from))
 }
 
 // HasDir reports whether the listing has the directory dir.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
@@ -109,7 +110,7 @@ func readMissingPath(text, dir, workDir string) []string {
 
 // escapeWorkDir escapes the start of local that is the path of workDir in dir, because the person has not typed it as a pattern.
 func escapeWorkDir(local, dir, workDir string) string {
-	start, _ := findBelow(dir, ResolveExistingLinks(workDir)) // empty if workDir is outside dir
+	start, _ := findBelow(dir, spelling.Real(workDir)) // empty if workDir is outside dir
 	if rest, found := strings.CutPrefix(local, start+"/"); found {
 		return globEscaper.Replace(start) + "/" + rest
 	}
@@ -171,42 +172,25 @@ func findBelow(dir, target string) (local string, found bool) {
 	if !filepath.IsAbs(dir) {
 		return "", false
 	}
-	dir = ResolveExistingLinks(dir)
-	entry := filepath.Join(ResolveExistingLinks(filepath.Dir(target)), filepath.Base(target))
-	local, found = cutParent(entry, dir)
-	if found {
-		return local, true
-	}
-	return cutParent(ResolveExistingLinks(target), dir)
-}
 
-// cutParent returns the path of target relative to its parent dir, which may be spelled in another case.
-func cutParent(target, dir string) (local string, found bool) {
-	want, _ := os.Stat(dir) // a missing directory is recognized by its path
-	for at := target; ; at = filepath.Dir(at) {
-		info, _ := os.Lstat(at)
-		isSameDir := want != nil && want.IsDir() && os.SameFile(info, want)
-		if at == dir || isSameDir {
-			local, err := filepath.Rel(at, target)
-			return filepath.ToSlash(local), err == nil
-		}
-		if at == filepath.Dir(at) {
-			return "", false
+	entry := filepath.Join(spelling.Real(filepath.Dir(target)), filepath.Base(target))
+	for _, inner := range []string{entry, spelling.Real(target)} {
+		outer := spelling.Forms{findMountedAs(dir, inner), spelling.Real(dir)}
+		if locals := spelling.Locate(outer, spelling.Forms{inner}); len(locals) > 0 {
+			return filepath.ToSlash(locals[0]), true
 		}
 	}
+	return "", false
 }
 
-// ResolveExistingLinks follows the symbolic links in the part of an absolute path that exists.
-func ResolveExistingLinks(path string) string {
-	const bytesMax = 8 << 10 // the time grows with the square of the length
-	if len(path) > bytesMax {
-		return path
+// findMountedAs returns the directory at or above target that is dir, which may be mounted in several places. If there is none, it
+// returns dir.
+func findMountedAs(dir, target string) string {
+	want, err := os.Stat(dir)
+	for at := target; err == nil && at != filepath.Dir(at); at = filepath.Dir(at) {
+		if info, _ := os.Lstat(at); want.IsDir() && os.SameFile(info, want) {
+			return at
+		}
 	}
-	if real, err := filepath.EvalSymlinks(path); err == nil {
-		return real
-	}
-	if parent := filepath.Dir(path); parent != path {
-		return filepath.Join(ResolveExistingLinks(parent), filepath.Base(path))
-	}
-	return path
+	return dir
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -108,6 +109,21 @@ func (w *Walker) isExcludedByRealPath(local, real string, link, dir bool) bool {
 	return false
 }
 
+// leavesOutAsHidden reports whether a link to the directory with this real path must be left out; see Walker.LinkToHidden.
+func (w *Walker) leavesOutAsHidden(real string) bool {
+	if w.Hidden || w.LinkToHidden == nil {
+		return false
+	}
+
+	for at := real; at != "" && at != "."; at = path.Dir(at) {
+		info, err := LstatIn(w.Root, at)
+		if isHidden(path.Base(at)) || (err == nil && osfile.IsHidden(info)) {
+			return true
+		}
+	}
+	return false
+}
+
 // checkRealPath asks w.Meant about the result of findRealPath. For a link, it also asks about the directories on the way there.
 func (w *Walker) checkRealPath(real string, link bool) error {
 	for at := real; w.Meant != nil && at != "" && at != "."; at = path.Dir(at) {
@@ -118,12 +134,15 @@ func (w *Walker) checkRealPath(real string, link bool) error {
 	return nil
 }
 
+// KeyUnusableLink is the key of the problem of a link that leads out of the root, or nowhere.
+const KeyUnusableLink = "entry.link"
+
 // explainUnusableLink returns the problem of a link that os.Root has refused to follow with err.
 func (w *Walker) explainUnusableLink(local string, err error) report.Problem {
 	at := names.Escape(local)
 	switch {
 	case w.resolveLinkInRoot(local) == "":
-		return report.Problem{Path: at, Why: "the symbolic link points outside the folder or to a missing file", Key: "entry.link"}
+		return report.Problem{Path: at, Why: "the symbolic link points outside the folder or to a missing file", Key: KeyUnusableLink}
 	case errors.Is(err, syscall.ELOOP):
 		return report.Problem{Path: at, Why: "the symbolic link begins a chain of more than 8 links", Key: "entry.link_chain"}
 	}

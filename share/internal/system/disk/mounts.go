@@ -13,6 +13,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -36,14 +37,14 @@ const mountsFile = "mounts.txt"
 
 // NewMounts returns the mount points that are recorded in this peer's data directory.
 func NewMounts(home string) *Mounts {
-	return &Mounts{file: filepath.Join(home, mountsFile), home: realPath(home)}
+	return &Mounts{file: filepath.Join(home, mountsFile), home: spelling.Real(home)}
 }
 
 // Check returns report.ErrNotMounted if dir is at or below a recorded mount point where no disk is mounted
 // now. Otherwise it records the mount point of dir. dir need not exist.
 func (m *Mounts) Check(dir string) error {
 	known := m.readSavedMountPoints()
-	real := realPath(dir)
+	real := spelling.Real(dir)
 	mounted := sync.OnceValue(func() []string { return readMountPoints(mountInfo, 4) }) // takes longer than all the rest
 	for _, at := range known {
 		if !IsWithin(real, at) || IsMountPoint(at) || slices.Contains(mounted(), at) { // mountInfo also lists bind mounts, which IsMountPoint misses if they have their parent's device number
@@ -64,7 +65,7 @@ func (m *Mounts) Check(dir string) error {
 	if at == "" || slices.Contains(known, at) || IsWithin(m.home, at) || strings.ContainsAny(at, "\r\n") {
 		return nil
 	}
-	if IsWithin(realPath(os.TempDir()), at) { // do not record the disk of the temporary directory, which may be in memory
+	if IsWithin(spelling.Real(os.TempDir()), at) { // do not record the disk of the temporary directory, which may be in memory
 		return nil
 	}
 	m.lastChecked.Store(checkedDir{}) // storing it may fail
@@ -152,36 +153,9 @@ func findMountPoint(path string, mounted []string) string {
 	return ""
 }
 
-// IsWithin reports whether path is dir, or is below it.
+// IsWithin reports whether path is dir, or is below it. Both must be real, or come from the same spelling.
 func IsWithin(path, dir string) bool {
-	rel, err := filepath.Rel(dir, path)
-	return err == nil && filepath.IsLocal(rel)
-}
-
-// linksMax limits the number of symbolic links that realPath follows. Linux has the same limit.
-const linksMax = 40
-
-// realPath resolves the symbolic links in path. The last components of the path, or of a link's target, need
-// not exist.
-func realPath(path string) string {
-	for range linksMax {
-		real, err := filepath.EvalSymlinks(path)
-		if err == nil {
-			return real
-		}
-		to, err := os.Readlink(path)
-		if err != nil {
-			break
-		}
-		if !filepath.IsAbs(to) {
-			to = filepath.Join(filepath.Dir(path), to)
-		}
-		path = to
-	}
-	if above := filepath.Dir(path); above != path {
-		return filepath.Join(realPath(above), filepath.Base(path))
-	}
-	return path
+	return spelling.Forms{dir}.Contains(spelling.Forms{path})
 }
 
 // On Linux, fstab lists the disks to mount, and mountInfo the mounted ones. If one of these files is missing,
@@ -207,7 +181,7 @@ func CheckHome(dir string) error {
 // findUnmountedFstabEntry returns the mount point of the disk to which dir belongs according to fstab, if that disk is
 // not mounted. Otherwise it returns "".
 func findUnmountedFstabEntry(dir, fstab, mountInfo string) string {
-	real := realPath(dir)
+	real := spelling.Real(dir)
 	mounted := readMountPoints(mountInfo, 4)
 	on := ""
 	for _, at := range mounted {
@@ -219,10 +193,10 @@ func findUnmountedFstabEntry(dir, fstab, mountInfo string) string {
 		return ""
 	}
 	for _, at := range readMountPoints(fstab, 1) {
-		if slices.Contains(mounted, at) { // skip mounted disks, because realPath could block forever on a file server that does not answer
+		if slices.Contains(mounted, at) { // skip mounted disks, because spelling.Real could block forever on a file server that does not answer
 			continue
 		}
-		at = realPath(at)
+		at = spelling.Real(at)
 		if IsWithin(real, at) && len(at) > len(on) {
 			return at
 		}

@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
 )
 
 // InnerMounts are the mount points below a directory, as paths relative to it, with '/'.
@@ -15,7 +17,7 @@ type InnerMounts struct {
 
 // ListBelow returns the mount points below dir.
 func (m *Mounts) ListBelow(dir string) InnerMounts {
-	real := realPath(dir)
+	real := spelling.Real(dir)
 	mounted := readMountPoints(mountInfo, 4)
 	return InnerMounts{Listed: len(mounted) > 0, Mounted: selectBelow(real, mounted),
 		Expected: selectBelow(real, slices.Concat(m.readSavedMountPoints(), readMountPoints(fstab, 1)))}
@@ -33,7 +35,7 @@ func selectBelow(dir string, paths []string) map[string]bool {
 
 // Expect records the mount point at.
 func (m *Mounts) Expect(at string) {
-	at = realPath(at)
+	at = spelling.Real(at)
 	if !strings.ContainsAny(at, "\r\n") {
 		m.rememberMount(at)
 	}

@@ -52,6 +52,11 @@ type Walker struct {
 	Includes func(p names.Path, isDir bool) bool
 	// Only, if set, limits the walk: it returns the names to visit in a directory. An entry need not exist.
 	Only func(dir string) []string
+	// Visits, if set, also limits the walk: it returns false for the entries that are not looked at.
+	Visits func(local string) bool
+	// LinkToHidden, if set, is called for each symbolic link to a directory that is left out as hidden, maybe twice. Such a link
+	// is then left out too.
+	LinkToHidden func(local string)
 	// Keep, if set, is called for an entry that can't be read at the moment. It shares the entries that the
 	// previous version of the share had at this path, and reports whether there were any.
 	Keep func(l UnreadableEntry) (bool, error)
@@ -171,6 +176,9 @@ func (w *Walker) forEachSharedChild(dir string, ignored *patterns, each func(Wal
 		if err := w.ctx.Err(); err != nil {
 			return nil, err
 		}
+		if w.Visits != nil && !w.Visits(base+name) {
+			continue
+		}
 		if c, ok := w.decideWhetherToShare(in, base, name, ignored); ok && !each(c) {
 			break
 		}
@@ -235,6 +243,10 @@ func (w *Walker) decideWhetherToShare(in *os.Root, base, name string, ignored *p
 	case err == nil && w.isExcluded(local, info.IsDir(), ignored), err != nil && (w.isExcluded(local, false, ignored) || w.isExcluded(local, true, ignored)):
 		return w.omitEntry(local)
 	case err == nil && w.isExcludedByRealPath(local, real, link, info.IsDir()):
+		return w.omitEntry(local)
+	case err == nil && link && info.IsDir() && w.leavesOutAsHidden(real):
+		delete(w.linked.at, local)
+		w.LinkToHidden(local)
 		return w.omitEntry(local)
 	case !w.includesEntry(local, info) && !isCircle(local, real): // no list of paths has a circle
 		return w.omitEntry(local)

@@ -11,14 +11,15 @@ import (
 )
 
 // Links with other letters stand for a disk that ignores case, as most disks of macOS and Windows do.
+// TestLetterCaseIsASpelling mounts such a disk.
 func TestFileIsSharedOnceWhateverCaseItsPathHas(t *testing.T) {
 	t.Parallel()
 	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
 	path := ann.Write(t, "brief.txt", []byte("one"))
 	other := filepath.Join(filepath.Dir(path), "Brief.txt")
 	upper := filepath.Join(filepath.Dir(path), "BRIEF.TXT")
-	os.Link(path, other) // fails if the disk ignores case
-	os.Link(path, upper)
+	os.Symlink(path, other) // fails if the disk ignores case
+	os.Symlink(path, upper)
 	ann.Add(t, path, share.AddOptions{})
 	if s := ann.Add(t, other, share.AddOptions{}); s.Path != path {
 		t.Errorf("the file is shared again, at %s", s.Path)

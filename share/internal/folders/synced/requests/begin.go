@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -47,7 +46,7 @@ func Begin(ctx context.Context, s *synced.Syncer, dir string, o SyncOptions) (re
 		return report.Synced{}, err
 	}
 
-	dir = resolveDir(dir)
+	dir = s.Catalog.ReadRealPath(dir)
 	before, _ := s.Describe(dir) // it may not be synced yet
 	changedPatterns, err := s.Begin(dir, disk.ReadProgramExclusions(o.Exclude, dir))
 	if err != nil {
@@ -73,9 +72,6 @@ func Begin(ctx context.Context, s *synced.Syncer, dir string, o SyncOptions) (re
 	}
 	return s.Describe(dir)
 }
-
-// resolveDir returns the path under which a folder is recorded. The folder need not exist.
-func resolveDir(dir string) string { return disk.ResolveExistingLinks(filepath.Clean(dir)) }
 
 // reconnectWait is how long Begin waits for the devices after new patterns have restarted a folder.
 const reconnectWait = 5 * time.Second
@@ -112,7 +108,7 @@ func Join(ctx context.Context, s *synced.Syncer, code names.Code, dir string, o 
 
 	o.Exclude = disk.ReadProgramExclusions(o.Exclude, dir)
 	if dir != "" {
-		dir = resolveDir(dir)
+		dir = s.Catalog.ReadRealPath(dir)
 		if _, notSynced := s.Describe(dir); notSynced != nil { // the user need not wait for the search to learn this
 			if err := s.CheckNew(dir, o.Exclude); err != nil {
 				return report.Synced{}, err
@@ -128,7 +124,7 @@ func Join(ctx context.Context, s *synced.Syncer, code names.Code, dir string, o 
 		o.Progress(report.Progress{Phase: report.PhaseDialling})
 	}
 
-	dir, err = s.Join(ctx, found, dir, resolveDir(o.Parent), o.Exclude, only)
+	dir, err = s.Join(ctx, found, dir, s.Catalog.ReadRealPath(o.Parent), o.Exclude, only)
 	if err != nil {
 		s.Offers.Refuse(ctx, found) // let another peer use the code
 		return report.Synced{}, err

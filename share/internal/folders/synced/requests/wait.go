@@ -15,7 +15,7 @@ import (
 // Settle exchanges the changes that the folder has now, and reports its progress meanwhile; see share.Library.SettleSync.
 // countSent returns how many bytes this peer has uploaded so far.
 func Settle(ctx context.Context, s *synced.Syncer, dir string, since time.Time, countSent func() int64, o SyncOptions) (folder report.Synced, err error) {
-	dir = resolveDir(dir)
+	dir = s.Catalog.ReadRealPath(dir)
 	settled := make(chan struct{})
 	go func() {
 		defer close(settled)
@@ -39,7 +39,7 @@ func Answer(ctx context.Context, s *synced.Syncer, dir string, a synced.Answer, 
 		return report.Synced{}, fmt.Errorf("the answer %q is not %q, %q or %q: %w", a, synced.Accept, synced.Restore, synced.Dismiss, report.ErrRefused)
 	}
 
-	dir = resolveDir(dir)
+	dir = s.Catalog.ReadRealPath(dir)
 	if _, err := awaitUpdateEnd(ctx, s, dir, report.PhaseHashing, o); err != nil { // a peer that has just started does not ask yet
 		return report.Synced{}, err
 	}

@@ -1,0 +1,65 @@
+package add
+
+import (
+	"errors"
+
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// A place has one share, under the path that the user has typed first. Only a link with another name, such as "latest", can give it
+// a second one, and only with the same limits.
+
+// chooseSpelling sets a.path to the path under which the place is shared already.
+func (a *addJob) chooseSpelling() {
+	a.path = a.adder.Catalog.PathOfShare(a.path)
+	if a.options.MovedFrom == a.path {
+		a.options.MovedFrom = ""
+	}
+}
+
+// replaceOtherSpellings is called when the job has published s for the path typed. It ends the shares of the same place that s
+// replaces.
+func (a *addJob) replaceOtherSpellings(s report.Share, typed string) error {
+	c := a.adder.Catalog
+	err := c.PutTypedAs(typed, s.Path)
+
+	for _, other := range c.ListSpellings(s.Path)[1:] {
+		r, isShared, readErr := c.ByPath(other)
+		switch {
+		case readErr != nil:
+			return readErr
+		case !isShared:
+			err = errors.Join(err, c.ForgetExclusion(other))
+		case !mayStayBeside(r.Share, s):
+			err = errors.Join(err, a.replaceShare(r, s))
+		}
+	}
+	return err
+}
+
+// mayStayBeside reports whether old is just another name for the new share of its place.
+func mayStayBeside(old, now report.Share) bool {
+	hasSamePeople := !old.Scope.Wider(now.Scope) && !now.Scope.Wider(old.Scope)
+	hasSameLimits := hasSamePeople && old.Term.Until.Equal(now.Term.Until) && old.HeldBack == now.HeldBack
+	return hasSameLimits && old.SuspendedBy == "" && old.Name.Lookup() != now.Name.Lookup()
+}
+
+// replaceShare ends old. Unlike End, it keeps none of its restrictions, because those of now apply.
+func (a *addJob) replaceShare(old catalog.Record, now report.Share) error {
+	ad := a.adder
+	done, err := ad.Publisher.Retire(old, func() error { return ad.Remove(old.Key) })
+	if !done {
+		return err
+	}
+
+	if old.Watch != nil {
+		ad.Watcher.Reload()
+	}
+	ad.Files.ReportEnd(old, report.StateRemoved)
+	if old.Name != now.Name {
+		a.warnf("add.renamed", "its previous name %s is no longer shared", names.Escape(string(old.Name)))
+	}
+	return errors.Join(err, ad.Catalog.PutTypedAs(old.Path, now.Path), ad.Catalog.ForgetExclusion(old.Path))
+}

@@ -1,0 +1,76 @@
+package integration
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/internal/tests/librarytest"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
+)
+
+// mountImage returns the root of a new disk. Both commands get its device as a further argument.
+func mountImage(t *testing.T, format, mount string) string {
+	testset.Long(t, "it mounts a disk")
+	dir := t.TempDir()
+	image := filepath.Join(t.TempDir(), "image")
+	script := `truncate -s 16M "$0" && device=$(losetup --find --show "$0") && trap 'losetup -d $device' EXIT && $2 $device && $3 $device "$1"`
+	if out, err := exec.Command("sh", "-c", script, image, dir, format, mount).CombinedOutput(); err != nil {
+		t.Skipf("needs root, %s and %s: %s", format, mount, out)
+	}
+
+	t.Cleanup(func() { exec.Command("umount", "--lazy", dir).Run() })
+	return dir
+}
+
+func TestLetterCaseIsASpelling(t *testing.T) {
+	t.Parallel()
+	dir := mountImage(t, "mkfs.exfat", "mount.exfat-fuse")
+	sharetest.MakeFiles(t, dir, "Documents/team/site/index", "Documents/team/site/server.key")
+	sharetest.WriteFile(t, dir, "Documents/team/.p2pignore", "*.key\n")
+	l := librarytest.Open(t, share.Config{})
+	first := librarytest.Add(t, l, filepath.Join(dir, "DOCUMENTS/team"), share.AddOptions{})
+
+	if site := librarytest.Add(t, l, filepath.Join(dir, "documents/Team/site"), share.AddOptions{}); site.Files != 1 {
+		t.Errorf("site has %d files, want only the index", site.Files)
+	}
+	if again := librarytest.Add(t, l, filepath.Join(dir, "Documents/TEAM"), share.AddOptions{}); again.Path != first.Path {
+		t.Errorf("a second share at %s, want only %s", again.Path, first.Path)
+	}
+
+	file := librarytest.Add(t, l, sharetest.WriteFile(t, dir, "brief.txt", "one"), share.AddOptions{})
+	if again := librarytest.Add(t, l, filepath.Join(dir, "Brief.txt"), share.AddOptions{}); again.Path != file.Path {
+		t.Errorf("the file is shared again, at %s", again.Path)
+	}
+}
+
+func TestFolderIsRecognizedWithoutCreationTimes(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(mountImage(t, "mkfs.ext4 -q -I 128", "mount"), "pics")
+	sharetest.MakeFiles(t, dir, "album/beach", "album/scan.raw")
+	l := librarytest.Open(t, share.Config{})
+	inner := librarytest.Add(t, l, filepath.Join(dir, "album"), share.AddOptions{Exclude: []string{"*.raw"}})
+	librarytest.Add(t, l, dir, share.AddOptions{})
+
+	renamed := filepath.Join(dir, "Rome")
+	if err := os.Rename(inner.Path, renamed); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := l.Remove(t.Context(), inner.Path); err != nil {
+		t.Fatal(err)
+	}
+	if s, _, err := l.ShareAgain(t.Context(), dir); err != nil || s.Files != 1 {
+		t.Errorf("after the rename: %d files, %v; want only the beach", s.Files, err)
+	}
+
+	if err := os.RemoveAll(renamed); err != nil {
+		t.Fatal(err)
+	}
+	sharetest.MakeFiles(t, dir, "unrelated/other.raw") // ext4 gives it the number of the deleted folder
+	if s, _, err := l.ShareAgain(t.Context(), dir); err != nil || s.Files != 1 {
+		t.Errorf("with an unrelated folder: %d files, %v; want its file", s.Files, err)
+	}
+}
