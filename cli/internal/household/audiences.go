@@ -89,6 +89,7 @@ func (s *scene) finishDownload(d download) files {
 // compare checks that an audience has got exactly its handout. The story shows the screen of c.
 func (s *scene) compare(h *handout, leak FaultKind, c *command, got files) {
 	s.story.Counts["audiences of "+h.command.verb()]++
+	s.noteAudience(h.command, got, h.listUncertain())
 	s.checkAllowed(leak, c, got, h)
 	if missing := h.listMissing(got); len(missing) > 0 {
 		s.story.fail(promiseBroken, c, "the audience of %s lacks %s", h, missing)

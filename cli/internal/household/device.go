@@ -22,6 +22,7 @@ type device struct {
 	host     byte // the last byte of its address, unless the router gives it another one
 	id       string
 	commands []*command
+	speller  *speller // that of the world; may be nil
 	// networkKey is set for a stranger who has the key of the closed network.
 	networkKey string
 
@@ -54,6 +55,7 @@ var usualFiles = [][]string{
 
 func (w *world) addDevice(name string, at *place) *device {
 	d := &device{name: name, dir: filepath.Join(w.dir, name), machine: w.internet.AddMachine(), host: byte(10 + len(w.devices)), place: at}
+	d.speller = w.speller
 	w.must(os.Mkdir(d.dir, 0o755))
 	d.machine.Plug(at.wires, d.host)
 	w.devices = append(w.devices, d)
@@ -142,6 +144,10 @@ func (d *device) listTopLevel() []string {
 
 // relativePath converts a path of a command or of a screen to a key of files.
 func (d *device) relativePath(name string) string {
+	if d.speller != nil {
+		name = d.speller.resolvePath(name)
+	}
+	name = strings.TrimPrefix(name, "~/")
 	return path.Clean(strings.TrimPrefix(name, d.dir+"/"))
 }
 

@@ -64,7 +64,7 @@ func (k *checker) checkDisk(d *device, ended []*command) {
 		if disk.files[name] == before[name] {
 			continue
 		}
-		if i := slices.IndexFunc(gets, func(c *command) bool { return isWithin(name, path.Clean(c.flagValue("-o"))) }); i >= 0 {
+		if i := slices.IndexFunc(gets, func(c *command) bool { return isWithin(name, c.outputPath()) }); i >= 0 {
 			blamed = gets[i]
 		}
 		k.checkArrival(blamed, name)
@@ -105,7 +105,7 @@ func (c *command) forcesFile(name string) bool {
 		return false
 	}
 	word := c.operands()[1]
-	output := path.Clean(c.flagValue("-o"))
+	output := c.outputPath()
 	shared := path.Base(word)
 	if link, isLink := strings.CutPrefix(word, "p2pshare:"); isLink {
 		shared = strings.ReplaceAll(path.Dir(link), "%20", " ")
@@ -170,7 +170,7 @@ func (p *promise) findRoot(name string, c content) string {
 // copy of a share.
 func (k *checker) checkNotMixed(c *command, name string, before files) {
 	top, _, _ := strings.Cut(name, "/")
-	isAskedFor := isWithin(path.Clean(c.flagValue("-o")), top) || slices.Contains(c.args, "--force")
+	isAskedFor := isWithin(c.outputPath(), top) || slices.Contains(c.args, "--force")
 	if !k.disks[c.device].ownFolders[top] || isAskedFor {
 		return
 	}

@@ -48,6 +48,17 @@
 //	calendar.go       which versions the calendar keeps
 //	room.go           which versions a pin may displace, and which pins must succeed
 //
+// In a fifth kind, one person hands out folders that contain each other:
+//
+//	nested_linux.go  the course of such a history, and what each audience may get; begin here
+//	moved_linux.go   how a share with an exclusion is moved into another one, and ended
+//
+// A comparison tells a history twice: with real names, and with paths through symbolic links. Both must have the same outcomes.
+//
+//	comparison.go  the two tellings, and which outcomes are compared; begin here
+//	spelling.go    how people spell a path; the checker still sees its real name
+//	athome.go      a history of the whole household without the steps that depend on timing
+//
 // All devices share the working directory of the process, which is changed before each command. So only one history can run
 // in a process at a time.
 package household

@@ -72,6 +72,7 @@ func (w *world) serveLink(d *device) bool {
 		w.story.fail(promiseBroken, c, "the guest of %s gets nothing: %v", c, err)
 		return true
 	}
+	w.noteAudience(c, got, nil)
 	w.check.checkNewLink(c, root, got)
 	return true
 }

@@ -77,6 +77,14 @@ func (h *handout) allows(name string, c content) bool {
 	return !h.hasEnded && !isExcluded && (h.due[name] == c || h.tolerated[c])
 }
 
+// listUncertain returns the contents whose arrival depends on when the daemon notices a change.
+func (h *handout) listUncertain() map[content]bool {
+	if h.isEdited || h.command.verb() == "pin" {
+		return h.tolerated
+	}
+	return nil
+}
+
 // listMissing returns the paths of the due files that have not arrived.
 func (h *handout) listMissing(got files) []string {
 	if h.hasEnded || h.mayHaveEnded {

@@ -13,7 +13,8 @@ import (
 const hintDepthMax = 2
 
 // followHints types what the hints on a screen suggest. Of several ways to repeat the command, the person chooses one. A
-// command in a note or a warning is only an offer, which a person takes now and then.
+// command in a note or a warning is only an offer, which a person takes now and then. A comparison ignores offers, because
+// a note may depend on timing or on a spelling.
 func (w *world) followHints(c *command, depth int) {
 	if depth == hintDepthMax {
 		return
@@ -21,7 +22,7 @@ func (w *world) followHints(c *command, depth int) {
 	var others, repeats [][]string
 	for line := range strings.Lines(c.screen.String()) {
 		label, text, _ := strings.Cut(strings.TrimSpace(line), ": ")
-		isOffer := label == "note" || label == "warning"
+		isOffer := (label == "note" || label == "warning") && !w.isCompared
 		if label != "hint" && !(isOffer && w.happens(0.25)) {
 			continue
 		}

@@ -17,6 +17,9 @@ import (
 // stepsInNestedFolders makes such a history cost about as much as one of the whole household.
 const stepsInNestedFolders = 14
 
+// wholeScanTime is how long a watch may need to see a change without a notification.
+const wholeScanTime = 11 * time.Minute
+
 const (
 	outerFolder  = "Pics"
 	middleFolder = "Pics/Trips"
@@ -51,15 +54,20 @@ type nestHandout struct {
 
 // RunNested is like Run, for a history of exclusions in nested folders.
 func RunNested(t *testing.T, seed uint64) *Story {
-	synclab.SilenceNotifications(t)
 	w := newWorld(t, seed)
 	defer w.switchOffAll()
+	w.tellNested()
+	return w.story
+}
 
+func (w *world) tellNested() {
+	synclab.SilenceNotifications(w.t)
 	n := w.beginNest()
 	steps := []func(){n.add, n.add, n.add, n.link, n.link, n.send, n.send, n.remove, n.rename, n.ignore, n.receive}
 	for range stepsInNestedFolders {
 		pick(w, steps)()
 		time.Sleep(settleTime)
+		w.noteShares(n.ann)
 
 		for _, h := range n.open {
 			n.bar(h)
@@ -72,7 +80,9 @@ func RunNested(t *testing.T, seed uint64) *Story {
 	for _, h := range n.open {
 		n.collect(h)
 	}
-	return w.story
+	if w.happens(0.5) {
+		n.moveAndEndShare()
+	}
 }
 
 func (w *world) beginNest() *nest {
@@ -295,7 +305,7 @@ func (n *nest) rename() {
 }
 
 // refreshWatched lets the time of a whole scan pass, because the system's notifications do not work in virtual time.
-func (n *nest) refreshWatched() { time.Sleep(11 * time.Minute) }
+func (n *nest) refreshWatched() { time.Sleep(wholeScanTime) }
 
 func (n *nest) ignore() {
 	n.story.tell("ann writes %s into %s/.p2pignore", ignoredName, outerFolder)
@@ -339,6 +349,7 @@ func (n *nest) collect(h *nestHandout) {
 func (n *nest) compare(h *nestHandout, leak FaultKind, got files) {
 	n.story.tell("    the audience of %s gets %s", h.command, got.sortedPaths())
 	n.story.Counts["audiences in nested folders"]++
+	n.noteAudience(h.command, got, nil)
 
 	for c, name := range n.listFiles(outerFolder) {
 		switch {

@@ -48,6 +48,11 @@ type scene struct {
 func RunOnePath(t *testing.T, seed uint64) *Story {
 	w := newWorld(t, seed)
 	defer w.switchOffAll()
+	w.tellOnePath()
+	return w.story
+}
+
+func (w *world) tellOnePath() {
 	root := sceneFolder
 	if w.happens(0.15) {
 		root = sceneFile
@@ -63,6 +68,7 @@ func RunOnePath(t *testing.T, seed uint64) *Story {
 	}
 	for range commandsOnOnePath {
 		pick(w, commands)()
+		w.noteShares(s.ann)
 		if w.happens(0.6) {
 			s.glance()
 		}
@@ -74,7 +80,6 @@ func RunOnePath(t *testing.T, seed uint64) *Story {
 		}
 	}
 	s.collectAll()
-	return w.story
 }
 
 func (w *world) beginScene(root string) *scene {

@@ -74,6 +74,7 @@ func (w *world) await(c *command) {
 			continue
 		}
 		if !c.isRunning() || isServing(c.verb(), c.screen.String()) {
+			w.noteExit(c)
 			return
 		}
 		select {
@@ -96,6 +97,7 @@ func (w *world) answerQuestion(c *command) bool {
 	w.must(os.Chdir(c.device.dir))
 	for _, q := range questions {
 		if q.pattern.MatchString(question) {
+			w.noteOutcome(questionDiffers, c, "%s of %s asks %q", c.verb(), c.device.name, q.pattern)
 			answer := pick(w, q.answers)
 			w.story.tell("    %s%s", question, answer)
 			c.typeLine(answer)

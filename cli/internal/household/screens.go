@@ -117,8 +117,14 @@ func reachesFar(reach string) bool {
 // A row is a line of ls, lan or find with --json.
 type row struct {
 	Event, Name, ID, Path string
-	First                 []row                   // the shares of a device that lan lists
-	Inside                struct{ Folder string } // the share in which find has found a file
+	Size                  int64
+	Owner                 string // offer, link or pin; empty for a share
+	Scope                 struct {
+		To      string
+		LANOnly bool `json:"lan_only"`
+	}
+	First  []row                   // the shares of a device that lan lists
+	Inside struct{ Folder string } // the share in which find has found a file
 }
 
 func readRows(screen string) (rows []row) {

@@ -7,11 +7,13 @@ import (
 	"time"
 )
 
-// steps lists what people do, and how often. A step returns false if it is not possible for that device now.
-var steps = []struct {
+// A step is something that people do, and how often. take returns false if it is not possible for that device now.
+type step struct {
 	weight int
 	take   func(*world, *device) bool
-}{
+}
+
+var steps = []step{
 	{20, (*world).addPath},
 	{8, (*world).addAroundShare},
 	{22, (*world).getShare},
@@ -38,7 +40,8 @@ var steps = []struct {
 	{2, (*world).damageDataFile},
 }
 
-func (w *world) takeStep() {
+// takeStep returns the device whose user has taken one of the steps.
+func (w *world) takeStep(steps []step) (d *device) {
 	total := 0
 	for _, s := range steps {
 		total += s.weight
@@ -47,13 +50,15 @@ func (w *world) takeStep() {
 		n := w.random.IntN(total)
 		for _, s := range steps {
 			if n < s.weight {
-				isTaken = s.take(w, pick(w, w.people))
+				d = pick(w, w.people)
+				isTaken = s.take(w, d)
 				break
 			}
 			n -= s.weight
 		}
 	}
 	w.pause(time.Second)
+	return d
 }
 
 func (w *world) addPath(d *device) bool {
@@ -88,10 +93,17 @@ func (w *world) add(d *device, name string) {
 		args = append(args, "--to", w.nameDevice(w.pickOther(d), d))
 	}
 	if w.happens(0.2) {
-		args = append(args, "--expire", pick(w, []string{"10s", "20s", "1h"}))
+		args = append(args, "--expire", w.chooseExpiry())
 	}
 	w.typeCommand(d, args...)
 	w.readContentIDs(d)
+}
+
+func (w *world) chooseExpiry() string {
+	if w.isCompared { // a short span might end before a step in one telling, and after it in the other
+		return "1h"
+	}
+	return pick(w, []string{"10s", "20s", "1h"})
 }
 
 // nameDevice returns what the user of a device types for another one: its name if that is visible, and otherwise its ID.

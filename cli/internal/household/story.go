@@ -2,6 +2,7 @@ package household
 
 import (
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -82,8 +83,9 @@ type Story struct {
 	// Counts says how often each check had something to check.
 	Counts map[string]int
 
-	began time.Time
-	lines []storyLine
+	began    time.Time
+	lines    []storyLine
+	outcomes []outcome
 }
 
 // Fault is a broken promise.
@@ -158,7 +160,11 @@ var longWordPattern = regexp.MustCompile(`([\w-]{14})[\w-]{30,}`)
 func shorten(text string) string { return longWordPattern.ReplaceAllString(text, "$1…") }
 
 func (c *command) String() string {
-	line := strings.ReplaceAll(strings.Join(c.args, " "), c.device.dir, "~")
+	line := strings.Join(c.spelled, " ")
+	if c.linkedDir != "" {
+		line = "cd " + c.linkedDir + "; " + line
+	}
+	line = strings.NewReplacer(c.device.dir, "~", filepath.Dir(c.device.dir), "").Replace(line)
 	return c.device.name + "$ " + shorten(line)
 }
 

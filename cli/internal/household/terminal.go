@@ -22,6 +22,9 @@ type command struct {
 	isInterrupted bool
 	isScript      bool
 
+	spelled   []string // args as the program gets them, perhaps with symbolic links
+	linkedDir string   // the working directory if it is spelled with a link, or ""
+
 	screen    *screen
 	keyboard  *keyboard
 	interrupt context.CancelFunc // presses Ctrl-C
@@ -44,11 +47,17 @@ func (d *device) start(input io.Reader, args ...string) *command {
 		streams.Out = pipe
 		streams.Err = pipe
 	}
+
+	c.spelled = slices.Clone(args)
+	if d.speller != nil {
+		d.speller.spellCommand(c)
+	}
+
 	d.commands = append(d.commands, c)
 	go func() {
 		defer close(c.ended)
 		defer interrupt()
-		c.exit = cli.Run(ctx, args, streams)
+		c.exit = cli.Run(ctx, c.spelled, streams)
 		c.endedAt = time.Now()
 	}()
 	return c
@@ -75,6 +84,9 @@ func (c *command) flagValue(flag string) string {
 	}
 	return ""
 }
+
+// outputPath returns the value of -o as a key of files, or ".".
+func (c *command) outputPath() string { return c.device.relativePath(c.flagValue("-o")) }
 
 func (c *command) pressCtrlC() {
 	c.isInterrupted = true

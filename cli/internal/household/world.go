@@ -2,6 +2,7 @@ package household
 
 import (
 	"math/rand/v2"
+	"path/filepath"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -33,6 +34,9 @@ type world struct {
 	joinLines  map[network]string
 	versions   int // the number of file contents that people have made
 
+	isCompared bool     // the history is told twice, so people avoid what depends on timing
+	speller    *speller // nil: people type real names
+
 	fullDisk atomic.Pointer[device] // the device whose disk is full, or nil; daemons read it
 }
 
@@ -61,7 +65,7 @@ func Run(t *testing.T, seed uint64) *Story {
 	}
 	w.makeAcquaintances()
 	for step := range stepsPerHistory {
-		w.takeStep()
+		w.takeStep(steps)
 		if step == stepsPerHistory/2 && w.happens(0.4) {
 			w.visit(pick(w, w.listViewpoints()))
 		}
@@ -76,7 +80,12 @@ func Run(t *testing.T, seed uint64) *Story {
 
 // newWorld returns a world without devices. The caller ends it with switchOffAll.
 func newWorld(t *testing.T, seed uint64) *world {
-	w := &world{t: t, random: rand.New(rand.NewPCG(seed, 1)), dir: t.TempDir(), story: newStory(), joinLines: map[network]string{}}
+	dir, err := filepath.EvalSymlinks(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	w := &world{t: t, random: rand.New(rand.NewPCG(seed, 1)), dir: dir, story: newStory(), joinLines: map[network]string{}}
 	t.Chdir(w.dir)
 	w.check = newChecker(w.story)
 	w.home = w.addPlace("home", "192.168.1.0/24")
@@ -92,6 +101,16 @@ func (w *world) addPlace(name, subnet string) *place {
 func (w *world) addPerson(name string) {
 	d := w.addDevice(name, w.home)
 	w.people = append(w.people, d)
+	w.writeUsualFiles(d)
+	if w.happens(0.25) {
+		w.joinNetwork(d, openNetwork)
+	}
+	if w.happens(0.65) {
+		w.typeCommand(d, "daemon")
+	}
+}
+
+func (w *world) writeUsualFiles(d *device) {
 	for _, paths := range usualFiles {
 		if !w.happens(0.6) {
 			continue
@@ -102,13 +121,7 @@ func (w *world) addPerson(name string) {
 			}
 		}
 	}
-	w.story.tell("%s has %s", name, d.listTopLevel())
-	if w.happens(0.25) {
-		w.joinNetwork(d, openNetwork)
-	}
-	if w.happens(0.65) {
-		w.typeCommand(d, "daemon")
-	}
+	w.story.tell("%s has %s", d.name, d.listTopLevel())
 }
 
 // readJoinLine returns the command that joins a network. It starts the bootstrap peer when it is first needed.

@@ -84,7 +84,7 @@ func tellOnAllCores(t *testing.T, count int) {
 	cores := make(chan struct{}, runtime.NumCPU())
 	for told := 0; told < count; told += batchSize {
 		cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", fmt.Sprint("-test.v=", testing.Verbose()), fmt.Sprint("-screens=", *allScreens),
-			fmt.Sprint("-seed=", 1+told), fmt.Sprint("-histories=", min(batchSize, count-told)))
+			fmt.Sprint("-seed=", 1+told), fmt.Sprint("-histories=", min(batchSize, count-told)), fmt.Sprint("-links=", *usesLinks))
 		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 		cores <- struct{}{}
 		telling.Go(func() {
