@@ -353,10 +353,24 @@ func (n *nest) compare(h *nestHandout, leak FaultKind, got files) {
 
 	for c, name := range n.listFiles(outerFolder) {
 		switch {
+		case h.hasFormerPath(got, c, name) && n.isPublic(c): // an old listing has its ID, and another share serves it
 		case h.barred[c] && got.has(c):
 			n.story.fail(leak, h.command, "the audience of %s gets %s", h.command, name)
 		case h.due[c] && !got.has(c):
 			n.story.fail(promiseBroken, h.command, "the audience of %s lacks %s", h.command, name)
 		}
 	}
+}
+
+// hasFormerPath reports whether a share has brought a file under another path than name, which is its present one.
+func (h *nestHandout) hasFormerPath(got files, c content, name string) bool {
+	present := path.Base(h.folder) + strings.TrimPrefix(name, h.folder)
+	return h.command.verb() == "add" && got.has(c) && got[present] != c
+}
+
+// isPublic reports whether an open share may give a file to everybody.
+func (n *nest) isPublic(c content) bool {
+	return slices.ContainsFunc(n.open, func(h *nestHandout) bool {
+		return h.command.verb() == "add" && !h.barred[c] && n.listFiles(h.folder)[c] != ""
+	})
 }
