@@ -154,7 +154,7 @@ To install it without root, for your user only (add ~/.local/bin to PATH):
 Completion with Tab then works in zsh and fish, and in bash if the package bash-completion
 is installed. If it does not work, run one of these commands:
 
-    echo 'source <(p2pshare completion bash)' >> ~/.bashrc
+    echo 'eval "$(p2pshare completion bash)"' >> ~/.bashrc
     p2pshare completion fish > ~/.config/fish/completions/p2pshare.fish
 
 For an introduction, run p2pshare help first-steps. p2pshare help install explains

@@ -14,7 +14,7 @@ import (
 // bashCompletion is a script that works with plain bash 3.2 or later. It passes the command line to p2pshare
 // __bash and uses the output as the suggestions. Cobra's own script needs the package bash-completion, which
 // many machines don't have.
-const bashCompletion = `# bash completion for p2pshare: source <(p2pshare completion bash)
+const bashCompletion = `# bash completion for p2pshare: eval "$(p2pshare completion bash)"
 _p2pshare() {
   local line first=1
   COMPREPLY=()

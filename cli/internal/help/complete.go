@@ -25,7 +25,7 @@ func CompletionCommand(con *console.Console) *cobra.Command {
 	return &cobra.Command{
 		Use:                   "completion bash|zsh|fish|powershell",
 		Short:                 "Print a completion script for a shell",
-		Example:               "  source <(p2pshare completion bash)\n  p2pshare completion fish > ~/.config/fish/completions/p2pshare.fish",
+		Example:               "  eval \"$(p2pshare completion bash)\"\n  p2pshare completion fish > ~/.config/fish/completions/p2pshare.fish",
 		Args:                  console.ExpectArgs("one of bash, zsh, fish, powershell", 1, 1),
 		ValidArgs:             []string{"bash", "zsh", "fish", "powershell"},
 		DisableFlagsInUseLine: true,
