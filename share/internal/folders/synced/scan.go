@@ -5,7 +5,6 @@ import (
 	"context"
 	"io/fs"
 	"maps"
-	"math"
 	"os"
 	"path"
 	"slices"
@@ -239,12 +238,10 @@ func (s *scan) findChanges(whole bool) error {
 		}
 	}
 
-	files := s.state.Files
 	if !s.served.verified {
-		files = math.MaxInt32 // not known yet
 		s.stale, s.served.unshared = s.state.CompareWithCatalog(s.syncer.Catalog, s.served.key, s.dir)
 	}
-	s.tree.BeginScan(whole, files)
+	s.tree.BeginScan(whole)
 	info, err := disk.StatIn(s.root, ".")
 	s.rootInfo = info
 	if err == nil {

@@ -16,6 +16,7 @@ type dirEvents struct {
 	notify *notifier      // nil: the system reports no changes
 	failed error          // why notify is nil
 	uses   map[string]int // directory -> number of shares that need its notifications
+	budget *entryBudget   // nil: the entries of a directory cost nothing
 
 	found  map[string]disk.Identity // directory -> its identity when it was added
 	remote map[uint64]bool          // device number -> true if other computers may change files on the disk
@@ -24,7 +25,7 @@ type dirEvents struct {
 	simulated chan fsnotify.Event // replaces notify if Simulated is set
 }
 
-// newDirEvents starts the system's notifications. The caller must close the field notify, unless it is nil.
+// newDirEvents starts the system's notifications. The caller must call Close.
 func newDirEvents() dirEvents {
 	d := dirEvents{uses: map[string]int{}, found: map[string]disk.Identity{}, remote: map[uint64]bool{}, named: map[dirNumber]string{}}
 	if Simulated != nil {
@@ -32,7 +33,16 @@ func newDirEvents() dirEvents {
 		return d
 	}
 	d.notify, d.failed = newNotifier()
+	d.budget = processBudget
 	return d
+}
+
+// Close ends all notifications. Unlike the other methods, any goroutine may call it.
+func (d *dirEvents) Close() {
+	if d.notify != nil {
+		d.notify.Close()
+		d.budget.refundNotifier(d.notify)
+	}
 }
 
 // dirNumber identifies a directory that may have several paths, for example because of a bind mount.
@@ -46,6 +56,7 @@ func (d *dirEvents) forgetWatchedPath(dir string) {
 		delete(d.named, at)
 	}
 	delete(d.found, dir)
+	d.budget.refundDir(d.notify, dir)
 }
 
 // IsRemote reports whether dir is on a disk that other computers may change without a notification here. dir
@@ -64,7 +75,7 @@ var errDirsMax = fmt.Errorf("it has more than %d folders, which is the maximum f
 
 // Add requests notifications for dir. The parameter more is true if the share had no notifications for dir
 // before. Add is called for each directory at each scan, because the system's notifications end when a
-// directory is moved.
+// directory is moved. After errOverBudget, the caller must release dir if it has added it before.
 func (d *dirEvents) Add(dir string, more bool) error {
 	if d.simulated != nil {
 		Simulated(dir, d.simulated)
@@ -76,12 +87,21 @@ func (d *dirEvents) Add(dir string, more bool) error {
 	if d.uses[dir] == 0 && len(d.uses) >= dirsMax {
 		return errDirsMax
 	}
+
+	if err := d.budget.chargeDir(d.notify, dir); err != nil {
+		return err
+	}
 	if err := d.notify.Add(dir); err != nil {
+		if d.budget != nil {
+			d.notify.Remove(dir) // closes the entries that kqueue has opened so far; it fails if there are none
+			d.budget.refundDir(d.notify, dir)
+		}
 		if errors.Is(err, syscall.ENOSPC) { // the limit of inotify
 			return errors.New("the system's limit for watched folders is reached (sysctl fs.inotify.max_user_watches)")
 		}
 		return err
 	}
+
 	if more {
 		d.uses[dir]++
 	}
@@ -92,6 +112,22 @@ func (d *dirEvents) Add(dir string, more bool) error {
 		d.named[at] = dir
 	}
 	return nil
+}
+
+// HasOutgrownBudget counts the entries of the added directories again, because kqueue opens each new entry automatically.
+func (d *dirEvents) HasOutgrownBudget() bool {
+	if d.budget == nil {
+		return false
+	}
+	for dir := range d.found {
+		if d.IsRemote(dir) { // it may not respond, and its frequent scans call Add anyway
+			continue
+		}
+		if errors.Is(d.budget.chargeDir(d.notify, dir), errOverBudget) { // a scan reports the other errors
+			return true
+		}
+	}
+	return false
 }
 
 // DropStale ends the notifications for directories that were replaced or moved, so that Add requests them again.

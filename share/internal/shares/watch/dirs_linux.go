@@ -4,6 +4,5 @@ package watch
 // its path.
 const dirsMax = 1 << 15
 
-// filesMax is the maximum number of files in a share for which the system's notifications are used. On Linux
-// there is in fact no limit, because only the directories take up memory.
-const filesMax = 1 << 62
+// newSystemBudget returns nil, because inotify needs nothing for the entries of a directory.
+func newSystemBudget() *entryBudget { return nil }

@@ -5,8 +5,10 @@ package watch
 import (
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 
+	"github.com/fsnotify/fsnotify"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
@@ -17,12 +19,12 @@ func TestDirectoryIsReportedUnderOnePath(t *testing.T) {
 	if err := os.Symlink(dir, link); err != nil {
 		t.Skip(err)
 	}
-	notify, err := newNotifier()
+	notify, err := fsnotify.NewWatcher()
 	if err != nil {
 		t.Skip(err)
 	}
 	defer notify.Close()
-	if id, err := disk.Identify(dir); err != nil || id.Ino == 0 {
+	if info, err := os.Stat(dir); err == nil && info.Sys().(*syscall.Stat_t).Ino == 0 {
 		t.Skip("this system has no inode numbers")
 	}
 	d := dirEvents{notify: notify, uses: map[string]int{}, found: map[string]disk.Identity{}, named: map[dirNumber]string{}}

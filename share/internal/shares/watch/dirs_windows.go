@@ -2,8 +2,8 @@ package watch
 
 import "math"
 
-// There are no limits for directories and files, because one watch covers a whole tree.
-const (
-	dirsMax  = math.MaxInt32
-	filesMax = 1 << 62
-)
+// dirsMax is no limit, because one watch covers a whole tree.
+const dirsMax = math.MaxInt32
+
+// newSystemBudget returns nil, because a watch opens no entries of a directory.
+func newSystemBudget() *entryBudget { return nil }

@@ -3,7 +3,6 @@ package watch
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"maps"
 	"path/filepath"
@@ -64,6 +63,9 @@ func (w *Watcher) scanShare(ctx context.Context, r *root) {
 		return
 	}
 	w.unwatchDirsExcept(r, e.dirs)
+	if errors.Is(e.problem, errOverBudget) {
+		w.unwatchDirsExcept(r, nil) // leaves the budget to smaller shares
+	}
 	r.divisible = result.Divisible && err == nil
 	if errors.Is(err, catalog.ErrReplaced) {
 		w.Reload()
@@ -127,7 +129,6 @@ func (w *Watcher) scanFiles(ctx context.Context, r *root, files []string) (done 
 	}
 	w.mu.Lock()
 	r.visited = start
-	r.files = result.Share.Files
 	r.again = time.Time{}
 	if result.Again > 0 {
 		r.again = time.Now().Add(result.Again)
@@ -161,7 +162,6 @@ func (w *Watcher) finishScan(r *root, took time.Duration, result Result, allRepo
 	r.err = err
 	r.events = allReported && watchErr == nil && err == nil
 	r.dirs = len(r.in)
-	r.files = result.Share.Files
 	r.again = (time.Time{})
 	if result.Again > 0 {
 		r.again = r.scanned.Add(max(result.Again, took))
@@ -211,8 +211,8 @@ type scanDirs struct {
 // watchDir requests notifications of changes in dir. It is called before dir is read, so that no change is
 // missed.
 func (e *scanDirs) watchDir(dir string) {
-	if e.problem == nil && e.root.files > filesMax {
-		e.problem = fmt.Errorf("it has more than %d files", int64(filesMax))
+	if e.problem == nil && time.Since(e.root.overBudgetAt) < overBudgetFor {
+		e.problem = errOverBudget
 	}
 	if e.problem != nil {
 		return
@@ -229,6 +229,9 @@ func (e *scanDirs) watchDir(dir string) {
 		e.partly = e.partly || e.watcher.dirs.IsRemote(dir) || !e.watcher.dirs.IsReported(dir)
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission):
 		// The scan can't read the directory either, and reports this.
+	case errors.Is(err, errOverBudget):
+		e.problem = err
+		e.root.overBudgetAt = time.Now()
 	default:
 		e.problem = err
 	}

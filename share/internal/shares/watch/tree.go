@@ -22,6 +22,8 @@ type Tree struct {
 	sifted  bool // DropStale was called in this scan
 	partial bool // some changes are not reported
 
+	overBudgetAt time.Time // when the directories last exceeded the budget of entries
+
 	simulated chan fsnotify.Event // nil outside of simulations
 
 	mu      sync.Mutex
@@ -59,7 +61,7 @@ func (t *Tree) Run(ctx context.Context) {
 	if t.simulated != nil {
 		t.collectEvents(ctx, t.simulated, nil)
 	} else if notify := t.dirs.notify; notify != nil {
-		defer notify.Close()
+		defer t.dirs.Close()
 		t.collectEvents(ctx, notify.Events, notify.Errors)
 	}
 }
@@ -132,19 +134,25 @@ func (t *Tree) HasChanged(match func(local string) bool) bool {
 	return false
 }
 
-// BeginScan must be called before each scan. whole is true if the scan visits all directories, and files is the number of
-// files that the last scan has left.
-func (t *Tree) BeginScan(whole bool, files int64) {
+// BeginScan must be called before each scan. whole is true if the scan visits all directories.
+func (t *Tree) BeginScan(whole bool) {
 	t.dirs.BeginTree(t.root)
 	t.sifted = false
-	t.partial = (t.partial && !whole) || files > filesMax
-	if files > filesMax { // the system keeps each of them open
-		for dir := range t.dirs.uses {
-			t.dirs.Release(dir)
-		}
-	}
 	if whole {
+		t.partial = time.Since(t.overBudgetAt) < overBudgetFor
 		t.unwatchStaleDirs()
+	}
+	if t.dirs.HasOutgrownBudget() {
+		t.releaseBudget()
+	}
+}
+
+// releaseBudget ends all notifications of a tree that is too large, so that smaller ones can have theirs.
+func (t *Tree) releaseBudget() {
+	t.partial = true
+	t.overBudgetAt = time.Now()
+	for dir := range t.dirs.uses {
+		t.dirs.Release(dir)
 	}
 }
 
@@ -161,7 +169,12 @@ func (t *Tree) Enter(local string) {
 	if now, _ := disk.Identify(dir); !t.sifted && t.mayBeWatchedWrongly(dir, now) {
 		t.unwatchStaleDirs()
 	}
+
 	err := t.dirs.Add(dir, t.dirs.uses[dir] == 0)
+	if errors.Is(err, errOverBudget) {
+		t.releaseBudget()
+		return
+	}
 	if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) { // the scan can't read these either
 		t.partial = err != nil || t.dirs.IsRemote(dir) || !t.dirs.IsReported(dir)
 	}

@@ -50,7 +50,7 @@ func (w watchedTree) write(files ...string) {
 func (w watchedTree) rename(from, to string) { w.must(os.Rename(w.path(from), w.path(to))) }
 
 func (w watchedTree) scan() {
-	w.BeginScan(true, 3)
+	w.BeginScan(true)
 	w.must(fs.WalkDir(os.DirFS(w.root), ".", func(local string, d fs.DirEntry, err error) error {
 		if local == "excluded" {
 			return fs.SkipDir

@@ -4,7 +4,7 @@
 // It decides when a share is scanned. Package add scans it, through Config.Scan. Begin with Watcher.Run in
 // this file. scan.go scans one share, edited.go finds out whether a moved file was also edited, and dirs.go
 // requests the system's notifications, on Windows through notifier_windows.go. tree.go reports the changes in a synced folder.
-// written.go and lineage.go tell edits from damage.
+// written.go and lineage.go tell edits from damage. budget.go limits the descriptors of kqueue.
 package watch
 
 import (
@@ -17,6 +17,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/fsnotify/fsnotify"
@@ -81,6 +82,8 @@ type Watcher struct {
 	dirs  dirEvents
 	edits edits
 
+	hasNewEntries atomic.Bool // a watched directory has grown since the loop last checked the budget
+
 	mu        sync.Mutex
 	changed   bool                        // guarded by mu: the set of watched shares may have changed
 	roots     map[string]*root            // guarded by mu: the watched shares by path
@@ -90,12 +93,13 @@ type Watcher struct {
 // root is a watched share.
 type root struct {
 	path  string
-	files int64
 	in    map[string]bool   // the share's directories whose changes the system reports; owned by the loop
 	disks map[string]uint64 // path -> device number, for disks that may be unmounted; owned by the loop
 
 	partly    bool // a scan has found a change that the system had not reported; owned by the loop
 	divisible bool // see Result.Divisible; owned by the loop
+
+	overBudgetAt time.Time // when the share last exceeded the budget of entries; owned by the loop
 
 	// The fields below are guarded by Watcher.mu.
 	hidden      bool
@@ -203,6 +207,9 @@ func (w *Watcher) Run(ctx context.Context) error {
 	defer collecting.Wait()
 	defer w.close()
 	for ctx.Err() == nil {
+		if w.hasNewEntries.Swap(false) && w.dirs.HasOutgrownBudget() {
+			w.Reload() // scans all shares, which releases those that no longer fit
+		}
 		w.reloadWatchedShares(ctx, &collecting)
 		w.rescanOnMountChange()
 		r, wait := w.nextToScan(time.Now())
@@ -224,9 +231,7 @@ func (w *Watcher) close() {
 	w.roots = map[string]*root{}
 	w.changed = true
 	w.mu.Unlock()
-	if w.dirs.notify != nil {
-		w.dirs.notify.Close()
-	}
+	w.dirs.Close()
 	w.dirs = dirEvents{}
 }
 
@@ -262,7 +267,7 @@ func (w *Watcher) reloadWatchedShares(ctx context.Context, collecting *sync.Wait
 	for path, record := range now {
 		r := w.roots[path]
 		if r == nil {
-			r = &root{path: path, files: record.Files, in: map[string]bool{}, written: map[string]time.Time{}}
+			r = &root{path: path, in: map[string]bool{}, written: map[string]time.Time{}}
 			w.roots[path] = r
 		}
 		r.hidden = record.Watch.Hidden
@@ -304,6 +309,10 @@ func (w *Watcher) collectEvents(ctx context.Context, notify *notifier) {
 				e.Op |= fsnotify.Write
 			}
 			w.RecordChange(e.Name, e.Op)
+			if processBudget != nil && e.Has(fsnotify.Create) {
+				w.hasNewEntries.Store(true)
+				w.wakeUp()
+			}
 		case err, ok := <-notify.Errors:
 			if !ok {
 				return
