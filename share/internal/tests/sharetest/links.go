@@ -64,3 +64,13 @@ func MustHaveLinked(t *testing.T, dir, want string) {
 		t.Errorf("%s has %q, %v; want %q", filepath.Base(dir), got, err, want)
 	}
 }
+
+// RealPath resolves the symbolic links in a path, as follow and sync do before they record a directory.
+func RealPath(t testing.TB, path string) string {
+	t.Helper()
+	resolved, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return resolved
+}
