@@ -26,7 +26,7 @@ const osfile = "node/osfile"
 
 // testHelpers lists packages that all tests may import.
 var testHelpers = []string{"share/synclab", "cli/control/internal/findingtest", "node/testset", "node/nodetest", "node/internal/ipfstest", "share/internal/tests/sharetest", "share/internal/tests/peertest", "share/internal/tests/librarytest", "cli/e2e/lab",
-	"cli/internal/household", "cli/internal/household/wires"}
+	"cli/internal/household", "cli/internal/household/wires", "node/nodetest/wires"}
 
 // exclusiveImports lists the packages or files that may import a large module. imported is the path of the
 // module or the beginning of it.
@@ -225,7 +225,7 @@ func TestNoInitAndNoExit(t *testing.T) {
 				}
 			case *ast.SelectorExpr:
 				pkg, ok := n.X.(*ast.Ident)
-				if ok && pkg.Name == "os" && n.Sel.Name == "Exit" && s.pkg != "cli/p2pshare" && s.pkg != "cli/release" {
+				if ok && pkg.Name == "os" && n.Sel.Name == "Exit" && s.file.Name.Name != "main" {
 					t.Errorf("%s uses os.Exit: return an error", s.path)
 				}
 			}

@@ -16,7 +16,7 @@ import (
 func StartLANLiar(t *testing.T, port int, hs Handlers) *node.Node {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
-	n, err := node.New(ctx, node.Config{Listen: []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/tcp/0")}, LANPort: port, NoDHT: true})
+	n, err := NewNode(ctx, t, node.Config{Listen: []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/tcp/0")}, LANPort: port, NoDHT: true})
 	if err != nil {
 		t.Fatal(err)
 	}
