@@ -60,9 +60,9 @@ func TestFollowerKeepsNoVersionBeforeReportedWrites(t *testing.T) {
 		f.rewrite(f.from, name, "2 "+name, times[name])
 	}
 	want := awaitScan()
-	await(func() bool {
-		_, err := f.bob.lib.follower.UpdateDir(t.Context(), &f.record, 0, nil)
-		return err == nil && f.record.Version == want.ID
-	})
+	_, err := f.bob.lib.follower.UpdateDir(t.Context(), &f.record, 0, nil)
+	if err != nil || f.record.Version != want.ID {
+		t.Fatalf("the update brings the version %s (%v), want %s", f.record.Version.Short(), err, want.ID.Short())
+	}
 	f.keeps("rots-first", "rots-later")
 }

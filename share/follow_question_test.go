@@ -14,38 +14,41 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/internal/folders/follow"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/tests/peertest"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 )
 
 // TestFollowAsksBeforeItRemovesMuch removes most files of the publisher.
 func TestFollowAsksBeforeItRemovesMuch(t *testing.T) {
 	t.Parallel()
-	f := startFollowing(t)
-	f.write(f.from, tree{"a": "1", "b": "2", "c": "3", "d": "4", "e": "5", "f": "7"})
-	f.update(t.Context())
-	for _, name := range []string{"a", "b", "d", "e", "f"} {
-		os.Remove(filepath.Join(f.from, name))
-	}
-	f.write(f.from, tree{"c": "3, changed", "new": "6"})
-	var question *follow.Question
-	if err := f.update(t.Context()); !errors.As(err, &question) {
-		t.Fatalf("the update returns %v, want a question", err)
-	}
-	f.holds(tree{"a": "1", "b": "2", "c": "3, changed", "old/c": "3", "d": "4", "e": "5", "f": "7", "new": "6"}) // only the removal waits
-	question.Accept(&f.record)
-	f.update(t.Context())
-	want := tree{"old/a": "1", "old/b": "2", "c": "3, changed", "old/c": "3", "old/d": "4", "old/e": "5", "old/f": "7", "new": "6"}
-	f.holds(want)
-
-	for _, name := range []string{"c", "new"} { // files that are replaced by as many others are no loss
-		if err := os.Rename(filepath.Join(f.from, name), filepath.Join(f.from, name+"2")); err != nil {
-			t.Fatal(err)
+	simulateFollowing(t, func(t *testing.T, f *following) {
+		f.write(f.from, tree{"a": "1", "b": "2", "c": "3", "d": "4", "e": "5", "f": "7"})
+		f.update(t.Context())
+		for _, name := range []string{"a", "b", "d", "e", "f"} {
+			os.Remove(filepath.Join(f.from, name))
 		}
-		f.write(f.from, tree{name + "2": name})
-	}
-	if err := f.update(t.Context()); err != nil {
-		t.Errorf("after all files were replaced: %v", err)
-	}
-	f.holds(tree{"old/a": "1", "old/b": "2", "old/c": "33, changed", "old/d": "4", "old/e": "5", "old/f": "7", "old/new": "6", "c2": "c", "new2": "new"})
+		f.write(f.from, tree{"c": "3, changed", "new": "6"})
+		var question *follow.Question
+		if err := f.update(t.Context()); !errors.As(err, &question) {
+			t.Fatalf("the update returns %v, want a question", err)
+		}
+		f.holds(tree{"a": "1", "b": "2", "c": "3, changed", "old/c": "3", "d": "4", "e": "5", "f": "7", "new": "6"}) // only the removal waits
+		question.Accept(&f.record)
+		f.update(t.Context())
+		want := tree{"old/a": "1", "old/b": "2", "c": "3, changed", "old/c": "3", "old/d": "4", "old/e": "5", "old/f": "7", "new": "6"}
+		f.holds(want)
+
+		for _, name := range []string{"c", "new"} { // files that are replaced by as many others are no loss
+			if err := os.Rename(filepath.Join(f.from, name), filepath.Join(f.from, name+"2")); err != nil {
+				t.Fatal(err)
+			}
+			f.write(f.from, tree{name + "2": name})
+		}
+		if err := f.update(t.Context()); err != nil {
+			t.Errorf("after all files were replaced: %v", err)
+		}
+		f.holds(tree{"old/a": "1", "old/b": "2", "old/c": "33, changed", "old/d": "4", "old/e": "5", "old/f": "7", "old/new": "6", "c2": "c", "new2": "new"})
+	})
 }
 
 // numberFiles returns files in dir whose contents differ from each other, and from those of other directories.
@@ -125,29 +128,30 @@ func (f *following) updateWithoutQuestion() {
 
 func TestFollowKeepsAskingUntilTheFilesReturn(t *testing.T) {
 	t.Parallel()
-	f := startFollowing(t)
-	november := numberFiles("november", 5)
-	december := numberFiles("december", 9)
-	f.write(f.from, joinTrees(november, tree{"note": "note"}))
-	f.updateWithoutQuestion()
-	f.withdraw("november")
-	f.asks("has removed more than half of 6 files")
+	simulateFollowing(t, func(t *testing.T, f *following) {
+		november := numberFiles("november", 5)
+		december := numberFiles("december", 9)
+		f.write(f.from, joinTrees(november, tree{"note": "note"}))
+		f.updateWithoutQuestion()
+		f.withdraw("november")
+		f.asks("has removed more than half of 6 files")
 
-	f.write(f.from, december)
-	f.withdraw("note")
-	f.record.MostAt = f.record.MostAt.Add(-48 * time.Hour)
-	if err := f.bob.lib.catalog.PutFollowed(&f.record); err != nil {
-		t.Fatal(err)
-	}
-	f.asks("has removed more than half of 6 files")
-	f.holds(joinTrees(november, december, tree{"old/note": "note"}))
+		f.write(f.from, december)
+		f.withdraw("note")
+		f.record.MostAt = f.record.MostAt.Add(-48 * time.Hour)
+		if err := f.bob.lib.catalog.PutFollowed(&f.record); err != nil {
+			t.Fatal(err)
+		}
+		f.asks("has removed more than half of 6 files")
+		f.holds(joinTrees(november, december, tree{"old/note": "note"}))
 
-	f.write(f.from, tree{"november/0": november["november/0"], "november/1": november["november/1"], "november/4": november["november/4"]})
-	f.asks("has removed 2 of 6 files")
-	f.write(f.from, tree{"november/2": november["november/2"], "moved": november["november/3"]})
-	f.updateWithoutQuestion()
-	f.withdraw("november/0") // the question has forgotten it
-	f.updateWithoutQuestion()
+		f.write(f.from, tree{"november/0": november["november/0"], "november/1": november["november/1"], "november/4": november["november/4"]})
+		f.asks("has removed 2 of 6 files")
+		f.write(f.from, tree{"november/2": november["november/2"], "moved": november["november/3"]})
+		f.updateWithoutQuestion()
+		f.withdraw("november/0") // the question has forgotten it
+		f.updateWithoutQuestion()
+	})
 }
 
 // forgetArrivals makes the records like those of release 0.3.0, whose files count as having been there for long.
@@ -163,114 +167,122 @@ func (f *following) forgetArrivals() {
 
 func TestFollowDoesNotAskAboutAsManyNewFiles(t *testing.T) {
 	t.Parallel()
-	f := startFollowing(t)
-	f.write(f.from, numberFiles("monday", 6))
-	f.updateWithoutQuestion()
-	f.withdraw("monday")
-	f.write(f.from, numberFiles("tuesday", 6))
-	f.updateWithoutQuestion()
+	simulateFollowing(t, func(t *testing.T, f *following) {
+		f.write(f.from, numberFiles("monday", 6))
+		f.updateWithoutQuestion()
+		f.withdraw("monday")
+		f.write(f.from, numberFiles("tuesday", 6))
+		f.updateWithoutQuestion()
+	})
 }
 
 func TestFollowAcceptsOnlyWhatItHasAskedAbout(t *testing.T) {
 	t.Parallel()
-	f := startFollowing(t)
-	photos := numberFiles("photos", 6)
-	letters := numberFiles("letters", 3)
-	f.write(f.from, joinTrees(photos, letters))
-	f.updateWithoutQuestion()
-	f.forgetArrivals()
-	f.withdraw("photos")
-	f.asks("has removed more than half of 9 files")
-	f.withdraw("letters")
-	f.write(f.from, tree{"new": "new"})
-	f.accept(f.asks("has removed more than half of 9 files"))
-	second := f.asks("has removed more than half of 4 files")
-	f.holds(joinTrees(markAsOld(photos), letters, tree{"new": "new"}))
+	simulateFollowing(t, func(t *testing.T, f *following) {
+		photos := numberFiles("photos", 6)
+		letters := numberFiles("letters", 3)
+		f.write(f.from, joinTrees(photos, letters))
+		f.updateWithoutQuestion()
+		f.forgetArrivals()
+		f.withdraw("photos")
+		f.asks("has removed more than half of 9 files")
+		f.withdraw("letters")
+		f.write(f.from, tree{"new": "new"})
+		f.accept(f.asks("has removed more than half of 9 files"))
+		second := f.asks("has removed more than half of 4 files")
+		f.holds(joinTrees(markAsOld(photos), letters, tree{"new": "new"}))
 
-	f.accept(second)
-	f.write(f.from, tree{"newer": "newer"}) // the answer outlasts the version
-	f.updateWithoutQuestion()
-	f.holds(joinTrees(markAsOld(photos), markAsOld(letters), tree{"new": "new", "newer": "newer"}))
+		f.accept(second)
+		f.write(f.from, tree{"newer": "newer"}) // the answer outlasts the version
+		f.updateWithoutQuestion()
+		f.holds(joinTrees(markAsOld(photos), markAsOld(letters), tree{"new": "new", "newer": "newer"}))
+	})
 }
 
 func TestFollowAsksBeforeItEmptiesMuch(t *testing.T) {
 	t.Parallel()
-	f := startFollowing(t)
-	first, second := numberFiles("first", 3), numberFiles("second", 3)
-	f.write(f.from, joinTrees(first, second, tree{"note": "note"}))
-	f.updateWithoutQuestion()
-	f.write(f.from, emptyFiles(first))
-	f.updateWithoutQuestion()
-	f.write(f.from, joinTrees(emptyFiles(second), tree{"note": "edited"}))
-	question := f.asks("has emptied more than half of 7 files")
-	others := joinTrees(emptyFiles(first), markAsOld(first), tree{"note": "edited", "old/note": "note"})
-	f.holds(joinTrees(others, second))
+	simulateFollowing(t, func(t *testing.T, f *following) {
+		first, second := numberFiles("first", 3), numberFiles("second", 3)
+		f.write(f.from, joinTrees(first, second, tree{"note": "note"}))
+		f.updateWithoutQuestion()
+		f.write(f.from, emptyFiles(first))
+		f.updateWithoutQuestion()
+		f.write(f.from, joinTrees(emptyFiles(second), tree{"note": "edited"}))
+		question := f.asks("has emptied more than half of 7 files")
+		others := joinTrees(emptyFiles(first), markAsOld(first), tree{"note": "edited", "old/note": "note"})
+		f.holds(joinTrees(others, second))
 
-	f.accept(question)
-	f.updateWithoutQuestion()
-	f.holds(joinTrees(others, emptyFiles(second), markAsOld(second)))
+		f.accept(question)
+		f.updateWithoutQuestion()
+		f.holds(joinTrees(others, emptyFiles(second), markAsOld(second)))
+	})
 }
 
 func TestFollowDoesNotAskAboutRotatedLogs(t *testing.T) {
 	t.Parallel()
-	f := startFollowing(t)
-	for day := range 3 {
-		text := fmt.Sprint("day ", day)
-		f.write(f.from, tree{"log": text})
-		f.updateWithoutQuestion()
-		f.write(f.from, tree{"log": "", "log.1": text + ", and its last line"})
-		f.updateWithoutQuestion()
-	}
+	simulateFollowing(t, func(t *testing.T, f *following) {
+		for day := range 3 {
+			text := fmt.Sprint("day ", day)
+			f.write(f.from, tree{"log": text})
+			f.updateWithoutQuestion()
+			f.write(f.from, tree{"log": "", "log.1": text + ", and its last line"})
+			f.updateWithoutQuestion()
+		}
+	})
 }
 
 // Earlier releases have stored only the largest number of files, and the answer.
 func TestFollowTakesOverTheQuestionOfAnEarlierRelease(t *testing.T) {
 	t.Parallel()
 	for _, accepted := range []bool{false, true} {
-		f := startFollowing(t)
-		photos := numberFiles("photos", 5)
-		f.write(f.from, joinTrees(photos, tree{"note": "note"}))
-		f.updateWithoutQuestion()
-		f.withdraw("photos")
-		f.write(f.from, numberFiles("new", 5))
-		f.record.Losses = catalog.Losses{}
-		f.record.Unfinished = true
-		f.record.Most = 6
-		f.record.MostAt = time.Now()
-		if err := f.bob.lib.catalog.PutFollowed(&f.record); err != nil {
-			t.Fatal(err)
-		}
-		if !accepted {
-			f.asks("has removed more than half of 6 files")
-			continue
-		}
-		version, err := f.ann.lib.Add(t.Context(), f.from, AddOptions{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		f.record.Accepted = []string{version.ID.Hex() + " removal"}
-		f.updateWithoutQuestion()
+		simulateFollowing(t, func(t *testing.T, f *following) {
+			photos := numberFiles("photos", 5)
+			f.write(f.from, joinTrees(photos, tree{"note": "note"}))
+			f.updateWithoutQuestion()
+			f.withdraw("photos")
+			f.write(f.from, numberFiles("new", 5))
+			f.record.Losses = catalog.Losses{}
+			f.record.Unfinished = true
+			f.record.Most = 6
+			f.record.MostAt = time.Now()
+			if err := f.bob.lib.catalog.PutFollowed(&f.record); err != nil {
+				t.Fatal(err)
+			}
+			if !accepted {
+				f.asks("has removed more than half of 6 files")
+				return
+			}
+			version, err := f.ann.lib.Add(t.Context(), f.from, AddOptions{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			f.record.Accepted = []string{version.ID.Hex() + " removal"}
+			f.updateWithoutQuestion()
+		})
 	}
 }
 
 // TestFollowAsksBeforeItGoesBack restores the publisher's catalog from an old copy.
 func TestFollowAsksBeforeItGoesBack(t *testing.T) {
 	t.Parallel()
-	testGoingBack(t, func(f *following) { f.must(f.update(t.Context())) })
+	peertest.SimulateLAN(t, func(t *testing.T) {
+		testGoingBack(t, func(f *following) { f.must(f.update(t.Context())) })
+	})
 }
 
 func TestFollowAsksBeforeItUndoesAnIncompleteUpdate(t *testing.T) {
 	t.Parallel()
-	testGoingBack(t, func(f *following) {
-		link := filepath.Join(f.to, "video")
-		if err := os.Symlink(t.TempDir(), link); err != nil {
-			t.Skipf("no symbolic links here: %v", err)
-		}
-		f.write(f.from, tree{"video/1": "1"})
-		if err := f.update(t.Context()); !errors.Is(err, ErrPartial) {
-			t.Fatalf("the update returns %v, want that it is incomplete", err)
-		}
-		f.must(os.Remove(link))
+	sharetest.NeedLinks(t)
+	peertest.SimulateLAN(t, func(t *testing.T) {
+		testGoingBack(t, func(f *following) {
+			link := filepath.Join(f.to, "video")
+			f.must(os.Symlink(t.TempDir(), link))
+			f.write(f.from, tree{"video/1": "1"})
+			if err := f.update(t.Context()); !errors.Is(err, ErrPartial) {
+				t.Fatalf("the update returns %v, want that it is incomplete", err)
+			}
+			f.must(os.Remove(link))
+		})
 	})
 }
 
@@ -279,8 +291,7 @@ func testGoingBack(t *testing.T, update func(*following)) {
 	home := t.TempDir()
 	ann, stop := startPeer(t, node.Config{Dir: home})
 	bob, _ := startPeer(t, node.Config{})
-	f := &following{t: t, ann: ann, bob: bob, from: filepath.Join(ann.dir, "photos"), to: filepath.Join(bob.dir, "photos")}
-	f.record = catalog.Followed{Dir: f.to, Name: "photos", Publisher: ann.ID(), Peers: []peer.AddrInfo{ann.AddrInfo()}}
+	f := newFollowing(t, ann, bob)
 	if err := bob.lib.catalog.PutFollowed(&f.record); err != nil {
 		t.Fatal(err)
 	}

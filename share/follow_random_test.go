@@ -120,7 +120,7 @@ func TestFollowLosesNothing(t *testing.T) {
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			loseNothing(t, seed, steps/4)
+			simulateFollowing(t, func(t *testing.T, f *following) { loseNothing(t, f, seed, steps/4) })
 		})
 	}
 }
@@ -128,8 +128,19 @@ func TestFollowLosesNothing(t *testing.T) {
 // oldVersionsMax is the number of old versions that package placing keeps of one file and day.
 const oldVersionsMax = 5
 
-func loseNothing(t *testing.T, seed uint64, steps int) {
-	f := startFollowing(t)
+// interruptUpdate cancels an update after a real time, because its work takes no virtual time.
+func (f *following) interruptUpdate(after time.Duration) {
+	ctx, cancel := context.WithCancel(f.t.Context())
+	go func() {
+		f.clock.Await(after)
+		cancel()
+	}()
+
+	f.update(ctx)
+	<-ctx.Done()
+}
+
+func loseNothing(t *testing.T, f *following, seed uint64, steps int) {
 	random := rand.New(rand.NewPCG(seed, 1))
 	ann := &randomEdits{Rand: random, dir: f.from, touched: map[string]bool{}}
 	bob := &randomEdits{Rand: random, dir: f.to, touched: map[string]bool{}}
@@ -149,16 +160,13 @@ func loseNothing(t *testing.T, seed uint64, steps int) {
 			}
 		}
 		if random.IntN(3) == 0 {
-			ctx, cancel := context.WithTimeout(t.Context(), time.Duration(random.IntN(20))*time.Millisecond)
-			f.update(ctx)
-			cancel()
+			f.interruptUpdate(time.Duration(random.IntN(20)) * time.Millisecond)
 		}
-		for range 5 { // on a busy machine, an older copy may answer first, and lead to a question of its own
-			var question *follow.Question
-			if !errors.As(f.update(t.Context()), &question) {
-				break
-			}
+		if question, asks := errors.AsType[*follow.Question](f.update(t.Context())); asks {
 			question.Accept(&f.record)
+			if err := f.update(t.Context()); errors.As(err, &question) {
+				t.Fatalf("seed %d, step %d: the answer leads to another question: %v", seed, step, err)
+			}
 		}
 		theirs, mine := readFollowed(t, f.from), readFollowed(t, f.to)
 		for _, text := range theirs {

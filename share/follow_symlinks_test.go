@@ -14,10 +14,10 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 )
 
-func startFollowingLinks(t *testing.T) *following {
+func simulateFollowingLinks(t *testing.T, test func(*testing.T, *following)) {
 	t.Parallel()
 	sharetest.NeedLinks(t)
-	return startFollowing(t)
+	simulateFollowing(t, test)
 }
 
 // changeLinked removes some paths of the publisher, writes files and links, and updates the followed directory.
@@ -33,104 +33,109 @@ func (f *following) changeLinked(removed, written string) error {
 }
 
 func TestFollowChangesLinks(t *testing.T) {
-	f := startFollowingLinks(t)
-	const same = "s1=1 s2=2 s3=3 v1/a=one v2/a=two"
-	f.changeLinked("", same)
-	for _, version := range []string{
-		"x>v1 y=file",
-		"x>v2 y>s1",
-		"x/a=own x/l>a y=again",
-		"x>v1 y>v2",
-		"x/l>../s2 y>s3 z/top>..",
-		"y>s3",
-	} {
-		if err := f.changeLinked("x y z", version); err != nil {
-			t.Errorf("%s: %v", version, err)
+	simulateFollowingLinks(t, func(t *testing.T, f *following) {
+		const same = "s1=1 s2=2 s3=3 v1/a=one v2/a=two"
+		f.changeLinked("", same)
+		for _, version := range []string{
+			"x>v1 y=file",
+			"x>v2 y>s1",
+			"x/a=own x/l>a y=again",
+			"x>v1 y>v2",
+			"x/l>../s2 y>s3 z/top>..",
+			"y>s3",
+		} {
+			if err := f.changeLinked("x y z", version); err != nil {
+				t.Errorf("%s: %v", version, err)
+			}
+			sharetest.MustHaveLinked(t, f.to, same+" "+version)
 		}
-		sharetest.MustHaveLinked(t, f.to, same+" "+version)
-	}
 
-	f.changeLinked("", "s1=changed")
-	f.changeLinked("", "s3=behind")
-	sharetest.MustHaveLinked(t, f.to, "s1=changed s2=2 s3=behind v1/a=one v2/a=two y>s3")
-	if want := int64(len("changed2behindonetwo")); f.record.Size != want {
-		t.Errorf("Size = %d, want %d", f.record.Size, want)
-	}
+		f.changeLinked("", "s1=changed")
+		f.changeLinked("", "s3=behind")
+		sharetest.MustHaveLinked(t, f.to, "s1=changed s2=2 s3=behind v1/a=one v2/a=two y>s3")
+		if want := int64(len("changed2behindonetwo")); f.record.Size != want {
+			t.Errorf("Size = %d, want %d", f.record.Size, want)
+		}
+	})
 }
 
 // TestFollowRandomLinks lets the publisher turn a few paths into files, directories and links again and again.
 func TestFollowRandomLinks(t *testing.T) {
-	f := startFollowingLinks(t)
-	seed := testset.Seed()
-	random := rand.New(rand.NewPCG(seed, 0))
-	const same = "s1=1 s2=2 s3=3 s4=4 v1/a=one v2/a=two"
-	f.changeLinked("", same)
-	for range testset.Count(25, 150, 2000) {
-		items := []string{same}
-		targets := []string{".", "s1", "v1", "v2", "v2/a"}
-		for _, name := range []string{"x", "y", "z"} {
-			target := targets[random.IntN(len(targets))]
-			forms := []string{"", "@=1", "@=two", "@/a=one", "@/a=two", "@/a=3 @/l>../" + target, "@/l>../" + target, "@>" + target, "@>" + target}
-			form := forms[random.IntN(len(forms))]
-			if form != "" {
-				items = append(items, strings.ReplaceAll(form, "@", name))
+	simulateFollowingLinks(t, func(t *testing.T, f *following) {
+		seed := testset.Seed()
+		random := rand.New(rand.NewPCG(seed, 0))
+		const same = "s1=1 s2=2 s3=3 s4=4 v1/a=one v2/a=two"
+		f.changeLinked("", same)
+		for range testset.Count(25, 150, 2000) {
+			items := []string{same}
+			targets := []string{".", "s1", "v1", "v2", "v2/a"}
+			for _, name := range []string{"x", "y", "z"} {
+				target := targets[random.IntN(len(targets))]
+				forms := []string{"", "@=1", "@=two", "@/a=one", "@/a=two", "@/a=3 @/l>../" + target, "@/l>../" + target, "@>" + target, "@>" + target}
+				form := forms[random.IntN(len(forms))]
+				if form != "" {
+					items = append(items, strings.ReplaceAll(form, "@", name))
+				}
+				if form != "" && !strings.HasPrefix(form, "@/l") { // no listing has a directory with only links to links to directories
+					targets = append(targets, name)
+				}
 			}
-			if form != "" && !strings.HasPrefix(form, "@/l") { // no listing has a directory with only links to links to directories
-				targets = append(targets, name)
-			}
-		}
 
-		version := strings.Join(items, " ")
-		err := f.changeLinked("x y z", strings.TrimPrefix(version, same))
-		sharetest.MustHaveLinked(t, f.to, version)
-		if err != nil || t.Failed() {
-			t.Fatalf("seed %d: %v", seed, err)
+			version := strings.Join(items, " ")
+			err := f.changeLinked("x y z", strings.TrimPrefix(version, same))
+			sharetest.MustHaveLinked(t, f.to, version)
+			if err != nil || t.Failed() {
+				t.Fatalf("seed %d: %v", seed, err)
+			}
 		}
-	}
+	})
 }
 
 func TestFollowKeepsWhatTheUserDidToLinks(t *testing.T) {
-	f := startFollowingLinks(t)
-	const same = "v1/a=1 v2/a=2 v3/a=3"
-	f.changeLinked("", same+" changed>v1 deleted>v1 filled/a=1")
-	sharetest.WriteLinked(t, f.to, "changed>v3 filled/b=mine")
-	if err := os.Remove(filepath.Join(f.to, "deleted")); err != nil {
-		t.Fatal(err)
-	}
+	simulateFollowingLinks(t, func(t *testing.T, f *following) {
+		const same = "v1/a=1 v2/a=2 v3/a=3"
+		f.changeLinked("", same+" changed>v1 deleted>v1 filled/a=1")
+		sharetest.WriteLinked(t, f.to, "changed>v3 filled/b=mine")
+		if err := os.Remove(filepath.Join(f.to, "deleted")); err != nil {
+			t.Fatal(err)
+		}
 
-	f.changeLinked("", "changed>v2 filled>v1")
-	sharetest.MustHaveLinked(t, f.to, "changed>v3 filled/a=1 filled/b=mine "+same)
-	if f.record.LinkCopies != 1 {
-		t.Errorf("LinkCopies = %d, want 1", f.record.LinkCopies)
-	}
+		f.changeLinked("", "changed>v2 filled>v1")
+		sharetest.MustHaveLinked(t, f.to, "changed>v3 filled/a=1 filled/b=mine "+same)
+		if f.record.LinkCopies != 1 {
+			t.Errorf("LinkCopies = %d, want 1", f.record.LinkCopies)
+		}
 
-	f.changeLinked("changed", "deleted>v2")
-	sharetest.MustHaveLinked(t, f.to, "changed>v3 deleted>v2 filled/a=1 filled/b=mine "+same)
+		f.changeLinked("changed", "deleted>v2")
+		sharetest.MustHaveLinked(t, f.to, "changed>v3 deleted>v2 filled/a=1 filled/b=mine "+same)
+	})
 }
 
 func TestFollowAdoptsALinkInPlaceOfACopy(t *testing.T) {
-	f := startFollowingLinks(t)
-	f.changeLinked("", "v/a=1 x/a=1")
-	sharetest.WriteLinked(t, f.to, "x>v")
-	if err := f.changeLinked("", "x>v"); err != nil {
-		t.Error(err)
-	}
-	sharetest.MustHaveLinked(t, f.to, "v/a=1 x>v")
+	simulateFollowingLinks(t, func(t *testing.T, f *following) {
+		f.changeLinked("", "v/a=1 x/a=1")
+		sharetest.WriteLinked(t, f.to, "x>v")
+		if err := f.changeLinked("", "x>v"); err != nil {
+			t.Error(err)
+		}
+		sharetest.MustHaveLinked(t, f.to, "v/a=1 x>v")
+	})
 }
 
 func TestFollowChangesNothingThroughALink(t *testing.T) {
-	f := startFollowingLinks(t)
-	f.changeLinked("", "a=1 b=2 c=3 sub/changed=4 sub/removed=5")
-	if err := os.Rename(filepath.Join(f.to, "sub"), filepath.Join(f.to, "mine")); err != nil {
-		t.Fatal(err)
-	}
-	sharetest.WriteLinked(t, f.to, "sub>mine")
+	simulateFollowingLinks(t, func(t *testing.T, f *following) {
+		f.changeLinked("", "a=1 b=2 c=3 sub/changed=4 sub/removed=5")
+		if err := os.Rename(filepath.Join(f.to, "sub"), filepath.Join(f.to, "mine")); err != nil {
+			t.Fatal(err)
+		}
+		sharetest.WriteLinked(t, f.to, "sub>mine")
 
-	err := f.changeLinked("sub/removed", "a=new sub/changed=new sub/new=new sub/link>../b")
-	if !errors.Is(err, ErrPartial) || !strings.Contains(err.Error(), "sub is a symbolic link") {
-		t.Errorf("the update = %v, want an error that names the link", err)
-	}
-	sharetest.MustHaveLinked(t, f.to, "a=new b=2 c=3 mine/changed=4 mine/removed=5 sub>mine")
+		err := f.changeLinked("sub/removed", "a=new sub/changed=new sub/new=new sub/link>../b")
+		if !errors.Is(err, ErrPartial) || !strings.Contains(err.Error(), "sub is a symbolic link") {
+			t.Errorf("the update = %v, want an error that names the link", err)
+		}
+		sharetest.MustHaveLinked(t, f.to, "a=new b=2 c=3 mine/changed=4 mine/removed=5 sub>mine")
+	})
 }
 
 func TestAddReadsALinkedFileOnce(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/lookup/publish"
+	"github.com/p2pshare/p2pshare/share/internal/tests/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -55,7 +56,7 @@ func startPeerWith(t *testing.T, c node.Config, lc Config) (p *testPeer, stop fu
 	c.NoMulticast = c.LANPort == 0
 	c.Values = ValueRecords()
 	ctx, cancel := context.WithCancel(t.Context())
-	n, err := node.New(ctx, c)
+	n, err := peertest.NewNode(ctx, t, c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,7 +64,9 @@ func startPeerWith(t *testing.T, c node.Config, lc Config) (p *testPeer, stop fu
 	if err != nil {
 		t.Fatal(err)
 	}
-	lib.resolver.AfterFirst = time.Minute // a busy machine may read the last answer long after the first one
+	if !peertest.IsOnSimulatedLAN(t) {
+		lib.resolver.AfterFirst = time.Minute // a busy machine may read the last answer long after the first one
+	}
 	ended := make(chan error, 2)
 	go func() { ended <- n.Run(ctx) }()
 	go func() { ended <- lib.Run(ctx) }()
