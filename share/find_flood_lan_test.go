@@ -35,108 +35,91 @@ func floodOf(t *testing.T, name names.Name, seed string) peertest.Handlers {
 
 func TestAFloodOfTheLocalNetworkDecidesNothing(t *testing.T) {
 	testset.SoakOnly(t, "runs sixty nodes")
-	const flooders = 60 // the maximum number of neighbors with one address
-	r := startRivals(t, "lan")
-	lib := r.getter.lib
-	timed := func(what string, o GetOptions) (id content.ID, err error) {
-		t.Helper()
-		begun := time.Now()
-		id, err = r.get(t, what, o)
-		if took := time.Since(begun); took > 30*time.Second { // at most nine on an idle machine; see resolve.Request.Probe
-			t.Errorf("Get(%s) takes %s in a flood, want at most 30 s", what, took)
+	const flooders = 60
+	simulateRivals(t, "lan", func(t *testing.T, r *rivals) {
+		lib := r.getter.lib
+		timed := func(what string, o GetOptions) (id content.ID, err error) {
+			t.Helper()
+			begun := time.Now()
+			id, err = r.get(t, what, o)
+			if took := time.Since(begun); took > 30*time.Second { // see resolve.Request.Probe
+				t.Errorf("Get(%s) takes %s in a flood, want at most 30 s", what, took)
+			}
+			return id, err
 		}
-		return id, err
-	}
-	must := func(what string, o GetOptions, want report.Share) {
-		t.Helper()
-		if id, err := timed(what, o); err != nil || id != want.ID {
-			t.Errorf("Get(%s) in a flood = %s, %v, want %s", what, id.Short(), err, want.ID.Short())
+		must := func(what string, o GetOptions, want report.Share) {
+			t.Helper()
+			if id, err := timed(what, o); err != nil || id != want.ID {
+				t.Errorf("Get(%s) in a flood = %s, %v, want %s", what, id.Short(), err, want.ID.Short())
+			}
 		}
-	}
-	// The user chooses ann's file before the flood begins.
-	r.mustGet(t, "report.pdf", GetOptions{Pick: r.byAnn.ID}, r.byAnn)
-	for i := range flooders {
-		peertest.StartLANLiar(t, r.port, floodOf(t, "report.pdf", fmt.Sprintf("flooder %d ", i)))
-	}
-	r.getter.waitNeighbors(t, flooders)
-	must("report.pdf", GetOptions{}, r.byAnn)
-	must(r.ann.ID().String()+"/report.pdf", GetOptions{Strict: true}, r.byAnn)
-	must("report.pdf", GetOptions{From: r.ann.ID()}, r.byAnn)
+		// The user chooses ann's file before the flood begins.
+		r.mustGet(t, "report.pdf", GetOptions{Pick: r.byAnn.ID}, r.byAnn)
+		for i := range flooders {
+			peertest.StartLANLiar(t, r.port, floodOf(t, "report.pdf", fmt.Sprintf("flooder %d ", i)))
+		}
+		r.getter.waitNeighbors(t, flooders)
+		must("report.pdf", GetOptions{}, r.byAnn)
+		must(r.ann.ID().String()+"/report.pdf", GetOptions{Strict: true}, r.byAnn)
+		must("report.pdf", GetOptions{From: r.ann.ID()}, r.byAnn)
 
-	if err := lib.Forget("report.pdf"); err != nil {
-		t.Fatal(err)
-	}
-	for _, o := range []GetOptions{{}, {Any: true}, {Strict: true}} {
-		var many *AmbiguousError
-		for tries := 0; many == nil; tries++ {
-			id, err := timed("Report.pdf", o)
-			if errors.As(err, &many) {
-				break
-			}
-			// On a busy machine, only one honest answer may arrive in time, or none.
-			if tries == 10 || (err == nil && id != r.byAnn.ID && id != r.byEve.ID) || (err != nil && !errors.Is(err, report.ErrRefused) && !errors.Is(err, report.ErrNotFound)) {
-				t.Fatalf("Get in a flood = %s, %v, want it ambiguous", id.Short(), err)
-			}
-			if err == nil {
-				if err := lib.Forget("report.pdf"); err != nil {
-					t.Fatal(err)
-				}
-			}
-		}
-		if !many.Partial && len(many.Candidates) > 2 { // with 2, no flooder answered in time
-			t.Errorf("Get in a flood = %v, want it partial", many)
-		}
-		if n := len(many.Candidates); n > 2+flooders*resolve.ClaimsMax {
-			t.Errorf("%d candidates are kept of %d that are claimed", n, flooders*wire.MetaManifestsMax)
-		}
-	}
-	// The flood may prevent that ann is asked. Then nothing is found, but never another peer's file.
-	if id, err := timed("report.pdf#"+r.byAnn.ID.Hex()[:16], GetOptions{}); id != r.byAnn.ID && !errors.Is(err, report.ErrNotFound) {
-		t.Errorf("Get of ann's prefix in a flood = %s, %v, want hers or ErrNotFound", id.Short(), err)
-	} else if err == nil {
 		if err := lib.Forget("report.pdf"); err != nil {
 			t.Fatal(err)
 		}
-	}
-	r.groups = []Indexed{{Group: "office", Name: "report.pdf", ID: r.byAnn.ID, Kind: names.KindFile, Size: r.byAnn.Size, Holders: []peer.AddrInfo{r.ann.AddrInfo()}}}
-	must("@office/report.pdf", GetOptions{Strict: true}, r.byAnn)
-	must("report.pdf", GetOptions{}, r.byAnn)
-	r.groups = nil
-	if _, err := lib.TrustPeer(r.ann.ID(), "ann"); err != nil {
-		t.Fatal(err)
-	}
-	must("ann/report.pdf", GetOptions{Strict: true}, r.byAnn)
-	must("report.pdf", GetOptions{Strict: true}, r.byAnn)
+		for _, o := range []GetOptions{{}, {Any: true}, {Strict: true}} {
+			id, err := timed("Report.pdf", o)
+			many, isAmbiguous := errors.AsType[*AmbiguousError](err)
+			if !isAmbiguous {
+				t.Fatalf("Get in a flood = %s, %v, want it ambiguous", id.Short(), err)
+			}
+			if !many.Partial {
+				t.Errorf("Get in a flood = %v, want it partial", many)
+			}
+			if n := len(many.Candidates); n > 2+flooders*resolve.ClaimsMax {
+				t.Errorf("%d candidates are kept of %d that are claimed", n, flooders*wire.MetaManifestsMax)
+			}
+		}
+		// The flood may prevent that ann is asked. Then nothing is found, but never another peer's file.
+		if id, err := timed("report.pdf#"+r.byAnn.ID.Hex()[:16], GetOptions{}); id != r.byAnn.ID && !errors.Is(err, report.ErrNotFound) {
+			t.Errorf("Get of ann's prefix in a flood = %s, %v, want hers or ErrNotFound", id.Short(), err)
+		} else if err == nil {
+			if err := lib.Forget("report.pdf"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		r.groups = []Indexed{{Group: "office", Name: "report.pdf", ID: r.byAnn.ID, Kind: names.KindFile, Size: r.byAnn.Size, Holders: []peer.AddrInfo{r.ann.AddrInfo()}}}
+		must("@office/report.pdf", GetOptions{Strict: true}, r.byAnn)
+		must("report.pdf", GetOptions{}, r.byAnn)
+		r.groups = nil
+		if _, err := lib.TrustPeer(r.ann.ID(), "ann"); err != nil {
+			t.Fatal(err)
+		}
+		must("ann/report.pdf", GetOptions{Strict: true}, r.byAnn)
+		must("report.pdf", GetOptions{Strict: true}, r.byAnn)
+	})
 }
 
 // TestOneNeighborIsOneVoiceAmongMany: one neighbor claims as many contents as fit into an answer, each of
 // another publisher.
 func TestOneNeighborIsOneVoiceAmongMany(t *testing.T) {
-	testset.Long(t, "waits for seconds on the real clock")
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
-	r := startRivals(t, "lan")
-	peertest.StartLANLiar(t, r.port, floodOf(t, "report.pdf", "one"))
-	r.getter.waitNeighbors(t, 3)
-	r.getter.lib.resolver.LANAfterFirst = time.Minute // a busy machine verifies the long answer after the others
-	find := func() (*resolve.Outcome, error) {
-		return r.getter.lib.resolver.Search(t.Context(), names.What{Name: "report.pdf"}, resolve.Options{}, report.NewMeter(nil, report.PhaseLocal), nil)
-	}
-	f, err := find()
-	for tries := 1; err == nil && !f.Partial && tries < 20; tries++ { // the neighbor was found too late
-		f.End()
-		f, err = find()
-	}
-	defer f.End()
-	if err != nil || !f.Partial || len(f.Candidates) > 2+resolve.ClaimsMax {
-		t.Errorf("find = %d candidates, partial %t, %v, want at most %d of %d, and that they are not all",
-			len(f.Candidates), f.Partial, err, 2+resolve.ClaimsMax, 2+wire.MetaManifestsMax)
-	}
-	for _, want := range []report.Share{r.byAnn, r.byEve} {
-		if !slices.ContainsFunc(f.Candidates, func(c Candidate) bool { return c.ID == want.ID }) {
-			t.Errorf("%s is not among the candidates", want.ID.Short())
+	simulateRivals(t, "lan", func(t *testing.T, r *rivals) {
+		peertest.StartLANLiar(t, r.port, floodOf(t, "report.pdf", "one"))
+		r.getter.waitNeighbors(t, 3)
+		f, err := r.getter.lib.resolver.Search(t.Context(), names.What{Name: "report.pdf"}, resolve.Options{}, report.NewMeter(nil, report.PhaseLocal), nil)
+		defer f.End()
+		if err != nil || !f.Partial || len(f.Candidates) > 2+resolve.ClaimsMax {
+			t.Errorf("find = %d candidates, partial %t, %v, want at most %d of %d, and that they are not all",
+				len(f.Candidates), f.Partial, err, 2+resolve.ClaimsMax, 2+wire.MetaManifestsMax)
 		}
-	}
-	r.mustFail(t, "report.pdf", GetOptions{}, ErrAmbiguous)
+		for _, want := range []report.Share{r.byAnn, r.byEve} {
+			if !slices.ContainsFunc(f.Candidates, func(c Candidate) bool { return c.ID == want.ID }) {
+				t.Errorf("%s is not among the candidates", want.ID.Short())
+			}
+		}
+		r.mustFail(t, "report.pdf", GetOptions{}, ErrAmbiguous)
+	})
 }
 
 // TestAPublisherThatForgotIsNotReplacedByStrangers: a publisher with a petname offers an older version than
@@ -229,18 +212,19 @@ func TestWhoDoesNotAnswerInTimeIsTold(t *testing.T) {
 // TestAFloodIsNotRememberedInThePlaceOfOthers: a flood must not displace the records of when a content was
 // first seen.
 func TestAFloodIsNotRememberedInThePlaceOfOthers(t *testing.T) {
-	testset.Long(t, "waits for seconds on the real clock")
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
-	r := startRivals(t, "lan")
-	r.mustFail(t, "report.pdf", GetOptions{}, ErrAmbiguous)
-	for i := range 5 {
-		peertest.StartLANLiar(t, r.port, floodOf(t, "report.pdf", fmt.Sprint(i)))
-	}
-	r.getter.waitNeighbors(t, 7)
-	r.mustFail(t, "report.pdf", GetOptions{}, ErrAmbiguous)
-	if n := r.getter.lib.buckets(t)["sightings"]; n > 2+resolve.SeenMax {
-		t.Errorf("%d contents are remembered, want %d at most", n, 2+resolve.SeenMax)
-	}
+	simulateRivals(t, "lan", func(t *testing.T, r *rivals) {
+		r.mustFail(t, "report.pdf", GetOptions{}, ErrAmbiguous)
+		for i := range 5 {
+			peertest.StartLANLiar(t, r.port, floodOf(t, "report.pdf", fmt.Sprint(i)))
+		}
+		r.getter.waitNeighbors(t, 7)
+		r.mustFail(t, "report.pdf", GetOptions{}, ErrAmbiguous)
+		if n := r.getter.lib.buckets(t)["sightings"]; n > 2+resolve.SeenMax {
+			t.Errorf("%d contents are remembered, want %d at most", n, 2+resolve.SeenMax)
+		}
+	})
 }
 
 // TestAFloodOfTheDHTHidesNoNeighbor: the DHT has more providers of a name than are asked, and the honest one

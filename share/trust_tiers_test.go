@@ -32,6 +32,12 @@ type rivals struct {
 	groupErr     error
 }
 
+// simulateRivals runs a test in virtual time, where both publishers always answer in time.
+func simulateRivals(t *testing.T, where string, test func(*testing.T, *rivals)) {
+	t.Helper()
+	peertest.SimulateLAN(t, func(t *testing.T) { test(t, startRivals(t, where)) })
+}
+
 // startRivals runs them on the DHT, on a local network, or with known addresses.
 func startRivals(t *testing.T, where string) *rivals {
 	t.Helper()
@@ -115,36 +121,10 @@ func (r *rivals) mustGet(t *testing.T, what string, o GetOptions, want report.Sh
 	}
 }
 
-// awaitAll lets each search of fn wait for all answers. Neighbors usually have a tenth of a second to contradict another
-// one, which is too short on a busy machine.
-func (r *rivals) awaitAll(fn func()) {
-	usual := r.getter.lib.resolver.LANAfterFirst
-	r.getter.lib.resolver.LANAfterFirst = time.Minute
-	defer func() { r.getter.lib.resolver.LANAfterFirst = usual }()
-	fn()
-}
-
-// untilFound repeats a search until it finds a peer, because busy neighbors can miss a question, or answer too late.
-func (r *rivals) untilFound(search func() error) {
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); {
-		if err := search(); !errors.Is(err, report.ErrNotFound) && !errors.Is(err, context.DeadlineExceeded) {
-			return
-		}
-	}
-}
-
 // mustFail checks the error of a download.
 func (r *rivals) mustFail(t *testing.T, what string, o GetOptions, want error) {
 	t.Helper()
-	var id content.ID
-	var err error
-	get := func() error { id, err = r.get(t, what, o); return err }
-	if want == ErrAmbiguous {
-		r.awaitAll(func() { r.untilFound(get) })
-	} else {
-		get()
-	}
-	if !errors.Is(err, want) {
+	if id, err := r.get(t, what, o); !errors.Is(err, want) {
 		t.Errorf("Get(%s) = %s, %v, want %v; notes: %q, tried: %+v", what, id.Short(), err, want, r.notes, r.tried)
 	}
 }
@@ -152,155 +132,149 @@ func (r *rivals) mustFail(t *testing.T, what string, o GetOptions, want error) {
 func (r *rivals) noted(part string) bool { return strings.Contains(strings.Join(r.notes, "\n"), part) }
 
 func TestRivalsAreNeverPickedSilently(t *testing.T) {
-	testset.Long(t, "waits for seconds on the real clock")
+	testset.Long(t, "takes much processor time")
 	t.Parallel()
 	for _, where := range []string{"dht", "lan", "address"} {
 		t.Run(where, func(t *testing.T) {
-			r := startRivals(t, where)
-			lib := r.getter.lib
-			// No publisher is trusted.
-			r.mustFail(t, "report.pdf", GetOptions{}, ErrAmbiguous)
-			r.mustFail(t, "REPORT.pdf", GetOptions{Any: true}, ErrAmbiguous)
-			r.mustFail(t, "report.pdf", GetOptions{Strict: true}, ErrAmbiguous)
-			r.awaitAll(func() {
+			simulateRivals(t, where, func(t *testing.T, r *rivals) {
+				lib := r.getter.lib
+				// No publisher is trusted.
+				r.mustFail(t, "report.pdf", GetOptions{}, ErrAmbiguous)
+				r.mustFail(t, "REPORT.pdf", GetOptions{Any: true}, ErrAmbiguous)
+				r.mustFail(t, "report.pdf", GetOptions{Strict: true}, ErrAmbiguous)
 				what := names.What{Name: "report.pdf"}
 				var err error
-				r.untilFound(func() error {
-					for _, err = range lib.Entries(t.Context(), what, FindOptions{Peers: r.peers}) {
-					}
-					return err
-				})
+				for _, err = range lib.Entries(t.Context(), what, FindOptions{Peers: r.peers}) {
+				}
 				if !errors.Is(err, ErrAmbiguous) {
 					t.Errorf("Entries ends with %v, want ErrAmbiguous", err)
 				}
-				r.untilFound(func() error { _, err = lib.Look(t.Context(), what, OpenOptions{Peers: r.peers}); return err })
+				_, err = lib.Look(t.Context(), what, OpenOptions{Peers: r.peers})
 				if !errors.Is(err, ErrAmbiguous) {
 					t.Errorf("Look fails with %v, want ErrAmbiguous", err)
 				}
-				var found []Candidate
-				r.untilFound(func() error {
-					found, err = lib.Find(t.Context(), what, FindOptions{Peers: r.peers})
-					return err
-				})
+				found, err := lib.Find(t.Context(), what, FindOptions{Peers: r.peers})
 				if err != nil || len(found) != 2 {
 					t.Errorf("Find = %v, %v, want both", found, err)
 				}
+				r.mustGet(t, r.ann.ID().String()+"/report.pdf", GetOptions{}, r.byAnn)
+				r.mustGet(t, r.eve.ID().String()+"/report.pdf", GetOptions{Strict: true}, r.byEve)
+				r.mustFail(t, "report.pdf", GetOptions{}, ErrAmbiguous) // neither download recorded a choice for the bare name
+				r.mustFail(t, "report.pdf#"+r.byEve.ID.Hex()[:8], GetOptions{Strict: true}, report.ErrRefused)
+				r.mustFail(t, "report.pdf#00000000", GetOptions{}, report.ErrNotFound)
+				r.mustFail(t, "ann/report.pdf", GetOptions{}, names.ErrBadWhat)
+
+				// One publisher is trusted.
+				if _, err := lib.TrustPeer(r.ann.ID(), "ann"); err != nil {
+					t.Fatal(err)
+				}
+				r.mustGet(t, "ann/report.pdf", GetOptions{}, r.byAnn)
+				r.mustGet(t, "Report.pdf", GetOptions{Strict: true}, r.byAnn)
+				if !r.noted("says otherwise: report.pdf#" + r.byEve.ID.Short()) {
+					t.Errorf("notes %q do not show who says otherwise", r.notes)
+				}
+				// A choice is remembered, and remains after the petname was removed.
+				if err := lib.Untrust(r.ann.ID()); err != nil {
+					t.Fatal(err)
+				}
+				r.mustGet(t, "report.pdf", GetOptions{}, r.byAnn)
+				r.mustGet(t, "report.pdf#"+r.byEve.ID.Hex()[:32], GetOptions{Strict: true}, r.byEve)
+				r.mustGet(t, "report.pdf", GetOptions{From: r.eve.ID()}, r.byEve)
+				if !r.noted("remains the choice for this name") {
+					t.Errorf("notes %q do not tell that the choice stays", r.notes)
+				}
+				r.mustGet(t, "report.pdf", GetOptions{}, r.byAnn)
+
+				// The choice of an unknown publisher's file does not make the publisher trusted.
+				if err := lib.Forget("report.pdf"); err != nil {
+					t.Fatal(err)
+				}
+				r.mustGet(t, "report.pdf", GetOptions{Pick: r.byEve.ID}, r.byEve)
+				r.mustGet(t, "report.pdf", GetOptions{}, r.byEve)
+				if !r.noted("unverified name") {
+					t.Errorf("notes %q do not say that the name is unverified", r.notes)
+				}
+				r.mustFail(t, "report.pdf", GetOptions{Strict: true}, report.ErrRefused)
+				if _, err := lib.TrustPeer(r.ann.ID(), "ann"); err != nil {
+					t.Fatal(err)
+				}
+				r.mustFail(t, "report.pdf", GetOptions{}, report.ErrChanged)
+				r.groups = []Indexed{{Group: "office", Name: "report.pdf", ID: r.byEve.ID, Kind: names.KindFile, Size: r.byEve.Size, Holders: []peer.AddrInfo{r.eve.AddrInfo()}}}
+				r.mustGet(t, "report.pdf", GetOptions{}, r.byEve) // the group takes precedence over ann, and has the same content
+				r.groups[0].ID, r.groups[0].Holders = r.byAnn.ID, []peer.AddrInfo{r.ann.AddrInfo()}
+				r.mustFail(t, "report.pdf", GetOptions{}, report.ErrChanged)
+				r.mustGet(t, "@office/report.pdf", GetOptions{Strict: true}, r.byAnn)
+				r.mustFail(t, "@office/other.pdf", GetOptions{Any: true}, report.ErrNotFound)
+				r.mustGet(t, "report.pdf", GetOptions{AcceptChange: true}, r.byAnn)
+				r.groups = nil
+				r.groupErr = errors.New("no quorum")
+				r.mustFail(t, "report.pdf", GetOptions{}, r.groupErr) // the choice was removed
+				r.groupErr = nil
+				r.mustGet(t, "report.pdf", GetOptions{}, r.byAnn)
+				if trust, err := lib.Trust(); err != nil || len(trust.Choices) != 1 || trust.Choices[0].Publisher != r.ann.ID() {
+					t.Errorf("the book says %+v, %v, want ann chosen", trust.Choices, err)
+				}
 			})
-			r.mustGet(t, r.ann.ID().String()+"/report.pdf", GetOptions{}, r.byAnn)
-			r.mustGet(t, r.eve.ID().String()+"/report.pdf", GetOptions{Strict: true}, r.byEve)
-			r.mustFail(t, "report.pdf", GetOptions{}, ErrAmbiguous) // neither download recorded a choice for the bare name
-			r.mustFail(t, "report.pdf#"+r.byEve.ID.Hex()[:8], GetOptions{Strict: true}, report.ErrRefused)
-			r.mustFail(t, "report.pdf#00000000", GetOptions{}, report.ErrNotFound)
-			r.mustFail(t, "ann/report.pdf", GetOptions{}, names.ErrBadWhat)
-
-			// One publisher is trusted.
-			if _, err := lib.TrustPeer(r.ann.ID(), "ann"); err != nil {
-				t.Fatal(err)
-			}
-			r.mustGet(t, "ann/report.pdf", GetOptions{}, r.byAnn)
-			r.awaitAll(func() { r.mustGet(t, "Report.pdf", GetOptions{Strict: true}, r.byAnn) })
-			if !r.noted("says otherwise: report.pdf#" + r.byEve.ID.Short()) {
-				t.Errorf("notes %q do not show who says otherwise", r.notes)
-			}
-			// A choice is remembered, and remains after the petname was removed.
-			if err := lib.Untrust(r.ann.ID()); err != nil {
-				t.Fatal(err)
-			}
-			r.mustGet(t, "report.pdf", GetOptions{}, r.byAnn)
-			r.mustGet(t, "report.pdf#"+r.byEve.ID.Hex()[:32], GetOptions{Strict: true}, r.byEve)
-			r.mustGet(t, "report.pdf", GetOptions{From: r.eve.ID()}, r.byEve)
-			if !r.noted("remains the choice for this name") {
-				t.Errorf("notes %q do not tell that the choice stays", r.notes)
-			}
-			r.mustGet(t, "report.pdf", GetOptions{}, r.byAnn)
-
-			// The choice of an unknown publisher's file does not make the publisher trusted.
-			if err := lib.Forget("report.pdf"); err != nil {
-				t.Fatal(err)
-			}
-			r.mustGet(t, "report.pdf", GetOptions{Pick: r.byEve.ID}, r.byEve)
-			r.mustGet(t, "report.pdf", GetOptions{}, r.byEve)
-			if !r.noted("unverified name") {
-				t.Errorf("notes %q do not say that the name is unverified", r.notes)
-			}
-			r.mustFail(t, "report.pdf", GetOptions{Strict: true}, report.ErrRefused)
-			if _, err := lib.TrustPeer(r.ann.ID(), "ann"); err != nil {
-				t.Fatal(err)
-			}
-			r.mustFail(t, "report.pdf", GetOptions{}, report.ErrChanged)
-			r.groups = []Indexed{{Group: "office", Name: "report.pdf", ID: r.byEve.ID, Kind: names.KindFile, Size: r.byEve.Size, Holders: []peer.AddrInfo{r.eve.AddrInfo()}}}
-			r.mustGet(t, "report.pdf", GetOptions{}, r.byEve) // the group takes precedence over ann, and has the same content
-			r.groups[0].ID, r.groups[0].Holders = r.byAnn.ID, []peer.AddrInfo{r.ann.AddrInfo()}
-			r.mustFail(t, "report.pdf", GetOptions{}, report.ErrChanged)
-			r.mustGet(t, "@office/report.pdf", GetOptions{Strict: true}, r.byAnn)
-			r.mustFail(t, "@office/other.pdf", GetOptions{Any: true}, report.ErrNotFound)
-			r.mustGet(t, "report.pdf", GetOptions{AcceptChange: true}, r.byAnn)
-			r.groups = nil
-			r.groupErr = errors.New("no quorum")
-			r.mustFail(t, "report.pdf", GetOptions{}, r.groupErr) // the choice was removed
-			r.groupErr = nil
-			r.mustGet(t, "report.pdf", GetOptions{}, r.byAnn)
-			if trust, err := lib.Trust(); err != nil || len(trust.Choices) != 1 || trust.Choices[0].Publisher != r.ann.ID() {
-				t.Errorf("the book says %+v, %v, want ann chosen", trust.Choices, err)
-			}
 		})
 	}
 }
 
 func TestATrustedPublisherThatCantBeAskedIsNotReplacedByStrangers(t *testing.T) {
 	t.Parallel()
-	r := startRivals(t, "dht")
-	lib := r.getter.lib
-	gone := peertest.NewPublisher(t)
-	if _, err := lib.TrustPeer(gone.ID, "gone"); err != nil {
-		t.Fatal(err)
-	}
-	r.mustFail(t, "report.pdf", GetOptions{}, ErrMustKnow)
-	r.mustFail(t, "report.pdf", GetOptions{}, report.ErrUnreachable)
-	r.mustFail(t, "gone/report.pdf", GetOptions{}, report.ErrUnreachable)
-	r.mustFail(t, "report.pdf", GetOptions{Any: true}, ErrAmbiguous)
-	r.mustGet(t, "report.pdf", GetOptions{From: r.eve.ID()}, r.byEve)
-	// If another trusted publisher answers, that is sufficient, and the user is told what could not be
-	// checked.
-	if err := lib.Forget("report.pdf"); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := lib.TrustPeer(r.ann.ID(), "ann"); err != nil {
-		t.Fatal(err)
-	}
-	r.mustGet(t, "report.pdf", GetOptions{}, r.byAnn)
-	if !r.noted("gone is unreachable, so its meaning of this name was not checked") {
-		t.Errorf("notes %q do not tell of who can't be asked", r.notes)
-	}
-	// Two trusted publishers disagree.
-	if err := errors.Join(lib.Forget("report.pdf"), lib.Untrust(gone.ID)); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := lib.TrustPeer(r.eve.ID(), "eve"); err != nil {
-		t.Fatal(err)
-	}
-	r.mustFail(t, "report.pdf", GetOptions{}, ErrAmbiguous)
-	// The last known manifest of an offline publisher counts: here its record in the DHT.
-	if err := lib.Untrust(r.eve.ID()); err != nil {
-		t.Fatal(err)
-	}
-	r.eve.add(t, r.eve.write(t, "a copy.bin", []byte("ann's")), AddOptions{})
-	peertest.AwaitWord(t, r.getter.Node, r.ann.ID(), "report.pdf", false)
-	r.stopAnn()
-	r.mustGet(t, "report.pdf", GetOptions{}, r.byAnn)
+	simulateRivals(t, "dht", func(t *testing.T, r *rivals) {
+		lib := r.getter.lib
+		gone := peertest.NewPublisher(t)
+		if _, err := lib.TrustPeer(gone.ID, "gone"); err != nil {
+			t.Fatal(err)
+		}
+		r.mustFail(t, "report.pdf", GetOptions{}, ErrMustKnow)
+		r.mustFail(t, "report.pdf", GetOptions{}, report.ErrUnreachable)
+		r.mustFail(t, "gone/report.pdf", GetOptions{}, report.ErrUnreachable)
+		r.mustFail(t, "report.pdf", GetOptions{Any: true}, ErrAmbiguous)
+		r.mustGet(t, "report.pdf", GetOptions{From: r.eve.ID()}, r.byEve)
+		// If another trusted publisher answers, that is sufficient, and the user is told what could not be
+		// checked.
+		if err := lib.Forget("report.pdf"); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := lib.TrustPeer(r.ann.ID(), "ann"); err != nil {
+			t.Fatal(err)
+		}
+		r.mustGet(t, "report.pdf", GetOptions{}, r.byAnn)
+		if !r.noted("gone is unreachable, so its meaning of this name was not checked") {
+			t.Errorf("notes %q do not tell of who can't be asked", r.notes)
+		}
+		// Two trusted publishers disagree.
+		if err := errors.Join(lib.Forget("report.pdf"), lib.Untrust(gone.ID)); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := lib.TrustPeer(r.eve.ID(), "eve"); err != nil {
+			t.Fatal(err)
+		}
+		r.mustFail(t, "report.pdf", GetOptions{}, ErrAmbiguous)
+		// The last known manifest of an offline publisher counts: here its record in the DHT.
+		if err := lib.Untrust(r.eve.ID()); err != nil {
+			t.Fatal(err)
+		}
+		r.eve.add(t, r.eve.write(t, "a copy.bin", []byte("ann's")), AddOptions{})
+		peertest.AwaitWord(t, r.getter.Node, r.ann.ID(), "report.pdf", false)
+		r.stopAnn()
+		r.mustGet(t, "report.pdf", GetOptions{}, r.byAnn)
+	})
 }
 
 func TestAGroupThatCantBeAskedIsNotReplacedByStrangers(t *testing.T) {
 	t.Parallel()
-	r := startRivals(t, "address")
-	r.groupErr = errors.New("no quorum")
-	r.mustFail(t, "report.pdf", GetOptions{}, r.groupErr)
-	r.mustFail(t, "report.pdf", GetOptions{Any: true}, ErrAmbiguous)
-	r.mustGet(t, "report.pdf", GetOptions{From: r.ann.ID()}, r.byAnn)
-	r.mustGet(t, "report.pdf", GetOptions{}, r.byAnn) // this download recorded a choice
-	if !r.noted("a group is unreachable, so its meaning of this name was not checked") {
-		t.Errorf("notes %q do not tell of the group", r.notes)
-	}
+	simulateRivals(t, "address", func(t *testing.T, r *rivals) {
+		r.groupErr = errors.New("no quorum")
+		r.mustFail(t, "report.pdf", GetOptions{}, r.groupErr)
+		r.mustFail(t, "report.pdf", GetOptions{Any: true}, ErrAmbiguous)
+		r.mustGet(t, "report.pdf", GetOptions{From: r.ann.ID()}, r.byAnn)
+		r.mustGet(t, "report.pdf", GetOptions{}, r.byAnn) // this download recorded a choice
+		if !r.noted("a group is unreachable, so its meaning of this name was not checked") {
+			t.Errorf("notes %q do not tell of the group", r.notes)
+		}
+	})
 }
 
 func TestBlockedPeersAndContentsAreNotDealtWith(t *testing.T) {

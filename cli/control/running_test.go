@@ -72,7 +72,7 @@ func startPeer(t testing.TB, c node.Config, groups bool, others ...*running) *ru
 	c.Dir = p.home
 	c.NoDHT = true
 	c.Values = share.ValueRecords()
-	if c.Listen == nil {
+	if c.Listen == nil && c.Machine == nil {
 		c.Listen = []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/tcp/0")}
 	}
 	var err error
@@ -104,7 +104,7 @@ func startPeer(t testing.TB, c node.Config, groups bool, others ...*running) *ru
 	}
 	p.server, err = Listen(Config{Home: p.home, Node: p.node, Library: p.lib, Coord: p.coord, Sealed: p.sealed, Service: api.ServiceServing, TCP: true,
 		Values: []ConfigValue{{Key: "max_up", From: "default"}},
-		Peers:  peers, Folder: filepath.Join(p.dir, "folder"), Web: testWeb, Version: "test",
+		Peers:  peers, Folder: filepath.Join(p.dir, "folder"), Web: testWeb, Version: "test", Machine: c.Machine,
 		Settings: p.desk, PrepareStop: p.desk.prepareStop, ShowFile: p.desk.showFile, TryNetwork: p.desk.tryNetwork, RestoreSealed: failEachGroup})
 	if err != nil {
 		t.Fatal(err)
@@ -158,7 +158,12 @@ func (p *running) get(t testing.TB, method, path string, headers ...string) (*ht
 	for i := 0; i < len(headers); i += 2 {
 		r.Header.Set(headers[i], headers[i+1])
 	}
-	client := &http.Client{Transport: conforming(t, &http.Transport{DisableKeepAlives: true, DisableCompression: true})}
+
+	transport := &http.Transport{DisableKeepAlives: true, DisableCompression: true}
+	if m := p.server.cfg.Machine; m != nil {
+		transport.DialContext = m.Dial
+	}
+	client := &http.Client{Transport: conforming(t, transport)}
 	resp, err := client.Do(r)
 	if err != nil {
 		t.Fatal(err)

@@ -12,8 +12,12 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/links"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/nodetest/wires"
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -127,18 +131,31 @@ func TestDAVReadsAFileAtTheSameCostAmongMany(t *testing.T) {
 
 func TestDAVListsAllSharesOfADevice(t *testing.T) {
 	t.Parallel()
-	ann := startRunning(t)
-	bob := startRunning(t, ann)
-	ann.lib.AddMany(t.Context(), writeNumberedFiles(t, filepath.Join(ann.dir, "many"), 1010), share.AddOptions{})
-	must(bob.lib.TrustPeer(ann.node.ID(), "ann"))(t)
-	if err := bob.node.Connect(t.Context(), ann.node.AddrInfo()); err != nil {
-		t.Fatal(err)
-	}
-	hrefs, status := bob.propfind(t, "/dav/publishers/ann/")
-	t.Logf("status %d", status)
-	if status < http.StatusInternalServerError && len(hrefs) != 1011 { // a busy machine may miss the time limit
-		t.Errorf("%d names with status %d, want the folder and its 1,010 shares, or an error", len(hrefs), status)
-	}
+	later := time.Now().Round(0).Add(time.Hour) // than the times of all real files
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(later))
+
+		var internet wires.Internet
+		home := internet.AddNetwork("192.168.1.0/24")
+		startAt := func(host byte, others ...*running) *running {
+			m := internet.AddMachine()
+			m.Plug(home, host)
+			return startPeer(t, node.Config{NoMulticast: true, Machine: m}, false, others...)
+		}
+
+		ann := startAt(2)
+		bob := startAt(3, ann)
+		ann.lib.AddMany(t.Context(), writeNumberedFiles(t, filepath.Join(ann.dir, "many"), 1010), share.AddOptions{})
+		must(bob.lib.TrustPeer(ann.node.ID(), "ann"))(t)
+		if err := bob.node.Connect(t.Context(), ann.node.AddrInfo()); err != nil {
+			t.Fatal(err)
+		}
+
+		hrefs, status := bob.propfind(t, "/dav/publishers/ann/")
+		if status != http.StatusMultiStatus || len(hrefs) != 1011 {
+			t.Errorf("%d names with status %d, want the folder and its 1,010 shares", len(hrefs), status)
+		}
+	})
 }
 
 func TestRequestDecidesWhoIsAskedForAPassword(t *testing.T) {

@@ -33,23 +33,6 @@ func TestNeighborsAreAskedForANameAndAContent(t *testing.T) {
 	}
 }
 
-func TestNeighborsThatDisagreeAreAmbiguous(t *testing.T) {
-	t.Parallel()
-	port := peertest.LANPort(t)
-	librarytest.StartNeighbor(t, port, "talk.mp4", []byte("one"), share.AddOptions{})
-	librarytest.StartNeighbor(t, port, "talk.mp4", []byte("another"), share.AddOptions{})
-	var err error
-	for range 10 { // on a busy machine, the second answer may arrive after the search has ended
-		getter, stop := librarytest.Start(t, node.Config{LANPort: port, NoDHT: true})
-		_, err = getter.Lib.Get(t.Context(), names.What{Name: "talk.mp4"}, share.GetOptions{Dir: t.TempDir()})
-		stop()
-		if errors.Is(err, share.ErrAmbiguous) {
-			return
-		}
-	}
-	t.Errorf("Get: %v, want ErrAmbiguous", err)
-}
-
 // TestTransferUnderWayTakesUpANeighbor: a source stops during the download, and then a neighbor with the
 // content appears.
 func TestTransferUnderWayTakesUpANeighbor(t *testing.T) {
