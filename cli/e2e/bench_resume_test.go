@@ -1,11 +1,10 @@
 package e2e
 
 import (
-	"bufio"
-	"encoding/json"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -40,36 +39,30 @@ func rowKilled(x *trial) {
 }
 
 // killAtHalf runs a download until half is there, and kills it. It returns the bytes read from the network,
-// including frames and encryption, and the last reported percentage.
+// including frames and encryption, and their percentage of size.
 func (x *trial) killAtHalf(p *lab.Peer, size int64, args ...string) (read int64, percent float64) {
 	x.Helper()
 	get := &lab.Process{Cmd: p.Command(x.Context(), append(args, p.Flags...)...), Stderr: &lab.Output{}}
 	get.Cmd.Stderr = get.Stderr
-	out, err := get.Cmd.StdoutPipe()
-	if err == nil {
-		err = get.Cmd.Start()
-	}
-	if err != nil {
-		x.Fatal(err)
-	}
+	lab.NoError(x, get.Cmd.Start())
 	defer get.Cmd.Wait()
-	for lines := bufio.NewScanner(out); lines.Scan(); {
-		var e lab.Event
-		if err := json.Unmarshal(lines.Bytes(), &e); err != nil || e.Text("phase") != "fetching" || e.Number("done") < size/2 {
-			continue
+	defer get.Cmd.Process.Kill()
+
+	// The kernel's counter is always current, but a fast download can end between two of its own reports.
+	for range time.Tick(time.Millisecond) {
+		hasExited := strings.Contains(get.ReadProc(x, "status"), "(zombie)")
+		if hasExited {
+			x.Fatalf("the download has ended before it was killed: %s", get.Stderr)
 		}
-		// Pause the process first, because its state then can't change before it is killed.
-		if err := get.Cmd.Process.Signal(lab.SigHalt); err != nil {
-			x.Fatal(err)
+		if get.IOCounter(x, "rchar") >= size/2 {
+			break
 		}
-		read = get.IOCounter(x, "rchar")
-		if err := get.Cmd.Process.Kill(); err != nil {
-			x.Fatal(err)
-		}
-		return read, 100 * float64(e.Number("done")) / float64(size)
 	}
-	x.Skipf("the transfer was over before it could be interrupted: %s", get.Stderr)
-	return 0, 0
+
+	// Pause the process first, because its state then can't change before it is killed.
+	lab.NoError(x, get.Cmd.Process.Signal(lab.SigHalt))
+	read = get.IOCounter(x, "rchar")
+	return read, 100 * float64(read) / float64(size)
 }
 
 func rowDamaged(x *trial) {

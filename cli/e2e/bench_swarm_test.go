@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"time"
 
@@ -21,15 +20,6 @@ func (x *trial) shareWithMany(n int, path string, flags ...string) []*source {
 		all = append(all, x.share(path, flags...))
 	}
 	return all
-}
-
-// needsFlag skips a row if the program does not have a flag.
-func (x *trial) needsFlag(command, flag string) {
-	x.Helper()
-	out, err := lab.NewPeer(x).Command(x.Context(), "help", command).CombinedOutput()
-	if err != nil || !strings.Contains(string(out), flag) {
-		x.Skipf("%s has no %s", command, flag)
-	}
 }
 
 // fetch downloads size bytes to a new file, with a new data directory, and deletes the file. All bytes must
@@ -70,7 +60,6 @@ func rowFour(x *trial) {
 }
 
 func rowFourLimited(x *trial) {
-	x.needsFlag("daemon", "--max-up")
 	size := x.scaled(lab.GiB, 32*lab.MiB)
 	path := filepath.Join(x.TempDir(), "film.mkv")
 	lab.WriteRandom(x, path, size, "film")
@@ -113,7 +102,6 @@ func rowCrowd(x *trial) {
 
 // rowCrowdLimited measures how well the downloading peers help each other if the origin is the bottleneck.
 func rowCrowdLimited(x *trial) {
-	x.needsFlag("daemon", "--max-up")
 	c := x.startCrowd("--max-up", "100MB")
 	var sent values
 	took := x.contest(0,

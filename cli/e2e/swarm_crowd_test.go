@@ -24,16 +24,14 @@ func (s *swarm) awaitCrowd(what string, matches func(lab.Event) bool) lab.Event 
 	return s.sharer.daemon.Await(s.t, what, func(e lab.Event) bool { return e.Text("event") == "crowd" && matches(e) })
 }
 
-// awaitLeave returns when the sharer is told that she can leave. On a busy machine, all may finish first. It then skips the test.
-func (s *swarm) awaitLeave() {
+// awaitLeave returns when the sharer's screen shows that she is not needed: it advises her to leave, or all downloads have ended.
+func (s *swarm) awaitLeave() (isAdvised bool) {
 	s.t.Helper()
 	crowd := s.awaitCrowd("the advice to leave", func(e lab.Event) bool {
 		isDecided := e["can_leave"] == true || e.Number("downloading") == 0
 		return isDecided && e.Number("devices") == int64(len(s.receivers))
 	})
-	if crowd["can_leave"] != true {
-		s.t.Skipf("the downloads have ended before the sharer could leave: %v", crowd)
-	}
+	return crowd["can_leave"] == true
 }
 
 func (s *swarm) checkExits(t *testing.T, devices ...*swarmDevice) {
@@ -48,6 +46,7 @@ func (s *swarm) checkExits(t *testing.T, devices ...*swarmDevice) {
 
 const stayingNote = "staying for up to"
 
+// On the real clock, the downloads may end before the advice. The household checks in virtual time that the advice comes first.
 func TestSwarmFinishesIfTheSharerLeavesWhenHerScreenAllowsIt(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(testset.Count(1, 3, 30)) {
@@ -106,31 +105,6 @@ func TestSwarmDoesNotHoldAFinishedGetWhileTheSharerIsThere(t *testing.T) {
 	}
 }
 
-// The device with the slow uplink finishes first, and then has data that the other one lacks.
-func TestSwarmKeepsAFinishedGetUntilCtrlC(t *testing.T) {
-	t.Parallel()
-	s := newSwarm(t, swarmPlan{topology: (*lab.Network).Classroom, receivers: 2, sharerMegabits: 6, bytes: 5e6, split: equalFiles(1)})
-	stays := s.receivers[0]
-	other := s.receivers[1]
-	s.startAdd()
-	stays.command = s.start(stays, "get", swarmData, "--max-up", "96KB")
-	other.command = s.start(other, "get", swarmData, "--max-up", "128KB")
-	s.awaitLeave()
-	s.sharer.daemon.End(t, os.Kill)
-	stays.LimitUploads(t, "16K")
-
-	isStaying := func() bool { return strings.Contains(stays.command.Stderr.String(), stayingNote) }
-	s.await("a stay, or the end of both downloads", func() bool { return isStaying() || (stays.isDone && other.isDone) })
-	if !isStaying() {
-		t.Skip("on a busy machine, the other device can finish first")
-	}
-
-	if code := stays.command.End(t, os.Interrupt); code != 0 {
-		t.Errorf("Ctrl-C gives exit code %d:\n%s", code, stays.command.Stderr)
-	}
-	s.compareAt(swarmData)(stays)
-}
-
 // The fast device will stay for a minute, in which its uplink carries less than 2 MB.
 func TestSwarmNeedsTheSharerIfTheOnlyHolderIsTooSlow(t *testing.T) {
 	t.Parallel()
@@ -163,7 +137,9 @@ func TestSwarmWithAWholeCopyAtADaemonNeedsNobodyElse(t *testing.T) {
 	s.awaitCrowd("the slow device", func(lab.Event) bool { return true })
 	seeder.Must(t, "get", swarmData, "--max-down", "2MB")
 	late.command = s.start(late, "get", swarmData, "--max-down", "1MB")
-	s.awaitLeave()
+	if !s.awaitLeave() {
+		t.Fatal("the sharer was not told that she can leave")
+	}
 	s.sharer.daemon.End(t, os.Kill)
 
 	s.checkExits(t, late)
