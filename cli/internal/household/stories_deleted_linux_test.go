@@ -1,10 +1,12 @@
 package household
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -37,7 +39,9 @@ func TestDeletedDownloadsAreForgotten(t *testing.T) {
 func TestDownloadOnUnpluggedDiskIsRemembered(t *testing.T) {
 	other, err := os.MkdirTemp("/var/tmp", "p2pshare-")
 	defer os.RemoveAll(other)
-	if err != nil || os.TempDir() != "/dev/shm" {
+	var here, there syscall.Stat_t
+	err = errors.Join(err, syscall.Stat(os.TempDir(), &here), syscall.Stat(other, &there))
+	if err != nil || here.Dev == there.Dev {
 		t.Skip("needs a second file system")
 	}
 	tellStory(t, func(w *world) {

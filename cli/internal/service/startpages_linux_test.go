@@ -7,22 +7,27 @@ import (
 	"testing"
 )
 
-// programPages returns the resident memory of mapped files in kB.
+// programPages returns the resident memory of mapped files in kB. Files on a tmpfs count as shared memory.
 func programPages(t *testing.T) int {
 	t.Helper()
 	status, err := os.ReadFile("/proc/self/status")
 	if err != nil {
 		t.Fatal(err)
 	}
-	found := regexp.MustCompile(`RssFile:\s+(\d+) kB`).FindSubmatch(status)
+	found := regexp.MustCompile(`RssFile:\s+(\d+) kB\s+RssShmem:\s+(\d+) kB`).FindSubmatch(status)
 	if found == nil {
 		t.Skip("this system does not tell it")
 	}
-	size, err := strconv.Atoi(string(found[1]))
-	if err != nil {
-		t.Fatal(err)
+
+	total := 0
+	for _, number := range found[1:] {
+		size, err := strconv.Atoi(string(number))
+		if err != nil {
+			t.Fatal(err)
+		}
+		total += size
 	}
-	return size
+	return total
 }
 
 func TestUnmapProgramReducesMemory(t *testing.T) {

@@ -53,12 +53,17 @@ func TestGetOfADirectoryThatAnotherHasJustFinished(t *testing.T) {
 // opened returns how often this process has path open.
 func opened(t *testing.T, path string) (n int) {
 	t.Helper()
+	file, err := os.Stat(path)
+	if err != nil {
+		t.Fatal(err)
+	}
 	all, err := filepath.Glob("/proc/self/fd/*")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, fd := range all {
-		if to, err := os.Readlink(fd); err == nil && to == path { // otherwise it was closed meanwhile
+		if open, err := os.Stat(fd); err == nil && os.SameFile(open, file) { // otherwise it was closed meanwhile
 			n++
 		}
 	}

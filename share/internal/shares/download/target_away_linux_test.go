@@ -22,6 +22,7 @@ func TestNothingIsSavedBelowAMountPoint(t *testing.T) {
 	getter, _ := librarytest.Start(t, node.Config{})
 	s := sharer.Add(t, sharer.Write(t, "a", sharetest.Bytes(300_000, "a")), share.AddOptions{})
 	usb := filepath.Join(getter.Folder, "usb")
+	realUSB := filepath.Join(sharetest.RealPath(t, getter.Folder), "usb") // named if a link leads there
 	unmount := sharetest.MountAt(t, disk, usb)
 	save := func(dir string) error {
 		_, err := getter.Get(t, s.ID.String(), share.GetOptions{Dir: dir, NoServe: true, Peers: []peer.AddrInfo{sharer.AddrInfo()}})
@@ -36,7 +37,8 @@ func TestNothingIsSavedBelowAMountPoint(t *testing.T) {
 	for _, dir := range []string{usb, below, link, filepath.Join(link, "new")} {
 		_, _, received := getter.Lib.Receive(dir, "b", strings.NewReader("b"), 1)
 		for _, err := range []error{save(dir), getter.Lib.CheckMounted(dir), received} {
-			if !errors.Is(err, report.ErrNotMounted) || !strings.Contains(err.Error(), usb) {
+			isNamed := err != nil && (strings.Contains(err.Error(), usb) || strings.Contains(err.Error(), realUSB))
+			if !errors.Is(err, report.ErrNotMounted) || !isNamed {
 				t.Errorf("%s: %v, want ErrNotMounted with the mount point", dir, err)
 			}
 		}

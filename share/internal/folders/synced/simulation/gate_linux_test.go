@@ -17,6 +17,7 @@ import (
 	mocknet "github.com/libp2p/go-libp2p/p2p/net/mock"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/state"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/synclab"
 	"golang.org/x/sys/unix"
 )
@@ -48,7 +49,8 @@ type trap struct {
 }
 
 func newSimulation(t *testing.T, random *rand.Rand, changes *notifier) *simulation {
-	s := &simulation{t: t, dir: t.TempDir(), random: random, net: mocknet.New(), changes: changes}
+	dir := sharetest.RealPath(t, t.TempDir()) // the gate gets the paths that sync and follow have resolved
+	s := &simulation{t: t, dir: dir, random: random, net: mocknet.New(), changes: changes}
 	disk.SetGate(s)
 	changes.forgetAll()
 	first := random.Uint64()
