@@ -87,12 +87,13 @@ func TestRescanTellsAnEmptiedDirectoryFromADiskThatIsAway(t *testing.T) {
 // Another USB stick may have a file of the same name.
 func TestAWatchedFileIsNotSharedFromAnotherDisk(t *testing.T) {
 	t.Parallel()
+	sharetest.NeedVolumeID(t)
 	l := openLibrary(t, Config{})
 	path := sharetest.WriteFile(t, t.TempDir(), "diary", "mine")
 	addTo(t, l, path, AddOptions{Watch: true})
 	before, _, _ := l.catalog.ByPath(path)
 	if before.Watch.Disk.ID == "" {
-		t.Skip("the disk of the temporary directory has no ID")
+		t.Fatal("the ID of the disk is not recorded")
 	}
 	sharetest.WriteFile(t, filepath.Dir(path), "diary", "yours")
 	wasOn(t, l, path, func(w *catalog.WatchRecord) { w.Disk.Dev++; w.Disk.ID = "another" })

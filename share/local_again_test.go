@@ -200,10 +200,10 @@ func TestAddReadsWhatWasEditedWithinATick(t *testing.T) {
 	if after := before.Settled(second.Add(time.Minute)); after != before {
 		t.Error("a file that changed a minute before is not known")
 	}
+	if runtime.GOOS == "windows" {
+		t.Skip("opening files takes so long here that Add does not begin within a tick")
+	}
 	for i := range 200 { // on a busy machine, the tick may be over before Add begins
-		if i == 10 && runtime.GOOS == "windows" {
-			t.Skip("opening files takes so long here that Add does not begin within a tick")
-		}
 		text := fmt.Sprint("version ", i)
 		sharetest.WriteFile(t, filepath.Dir(path), "note", text)
 		addTo(t, l, path, AddOptions{})

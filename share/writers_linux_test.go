@@ -13,6 +13,7 @@ import (
 // A scan shares a file when the program that writes it has closed it. Until then, the previous version stays.
 func TestWatchWaitsForWriters(t *testing.T) {
 	t.Parallel()
+	sharetest.NeedVisibleWriters(t)
 	l := openLibrary(t, Config{})
 	dir := t.TempDir()
 	sharetest.WriteFile(t, dir, "old", "first version")

@@ -177,12 +177,18 @@ func TestLinkIsNotKeptByOne(t *testing.T) {
 	s := p.add(t, "a.txt", []byte("a"))
 	l, _, _ := startLink(t, p, links.ServeLinkRequest{What: s.ID.String()})
 	b := newBrowser(t, l)
+	probe, err := net.Listen("tcp", "127.0.0.2:0")
+	if err != nil {
+		t.Skip("this machine has one loopback address: ", err)
+	}
+	probe.Close()
+
 	hostile := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}
 	host := strings.TrimPrefix(b.base, "http://")
 	for range 2 * links.LinkConns {
 		conn, err := hostile.Dial("tcp", host)
 		if err != nil {
-			t.Skip("this machine has one loopback address: ", err)
+			t.Fatal(err)
 		}
 		defer conn.Close()
 		fmt.Fprintf(conn, "POST /open HTTP/1.1\r\nHost: %s\r\nOrigin: %s\r\nContent-Type: %s\r\nContent-Length: 100\r\n\r\ncode=", host, b.base, formType)

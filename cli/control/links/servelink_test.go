@@ -3,6 +3,7 @@ package links
 import (
 	"context"
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -26,9 +27,15 @@ func TestGuestIsToldOfABreakInWords(t *testing.T) {
 
 // TestLinkOnPort80 checks a link on port 80, which browsers omit from URLs and from the header Host.
 func TestLinkOnPort80(t *testing.T) {
+	probe, err := net.Listen("tcp", "127.0.0.80:80")
+	if err != nil {
+		t.Skip("port 80 of another loopback address: ", err)
+	}
+	probe.Close()
+
 	l := servedLink{token: "t", expires: time.Now().Add(time.Minute)}
 	if err := l.listenAndAddRoutes("127.0.0.80", 80); err != nil {
-		t.Skip("port 80 of another loopback address: ", err)
+		t.Fatal(err)
 	}
 	defer l.listener.Close()
 	if l.Url != "http://127.0.0.80/#t" {

@@ -17,9 +17,15 @@ func TestConstantsAreThoseOfTheProtocol(t *testing.T) {
 func TestMulticastsPassNoRouter(t *testing.T) {
 	for network, wrap := range map[string]func(*net.UDPConn) (packetConn, error){"udp4": newPacketConn4, "udp6": newPacketConn6} {
 		t.Run(network, func(t *testing.T) {
-			c, err := listenUDP(network, 0, false)
+			probe, err := net.ListenUDP(network, nil)
 			if err != nil {
 				t.Skipf("needs %s: %v", network, err)
+			}
+			probe.Close()
+
+			c, err := listenUDP(network, 0, false)
+			if err != nil {
+				t.Fatal(err)
 			}
 			defer c.Close()
 			p, err := wrap(c)

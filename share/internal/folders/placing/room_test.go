@@ -8,12 +8,15 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 )
 
 // Old versions are deleted if a download needs their space.
 func TestMakeRoom(t *testing.T) {
+	sharetest.NeedDiskSize(t)
 	const gib = 1 << 30
 	dir := t.TempDir()
+	size := max(20*gib, disk.FreeSpace(dir)/25) // of an old version; more than the reserve, which grows with the disk
 	now := time.Now()
 	b := &Batch{Archive: Archive{Old: &catalog.OldVersions{Old: map[string]time.Time{"2026-12-02": now, "2026-12-01": now.Add(-time.Hour)}}}}
 	for name, age := range map[string]time.Duration{"2026-12-01": year, "2026-12-02": day} {
@@ -24,7 +27,7 @@ func TestMakeRoom(t *testing.T) {
 		if err := os.WriteFile(path, nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.Truncate(path, 20*gib); err != nil { // the file needs no space
+		if err := os.Truncate(path, size); err != nil { // the file needs no space
 			t.Skipf("no sparse files here: %v", err)
 		}
 		must(t, os.Chtimes(path, time.Time{}, now.Add(-age)))
@@ -37,16 +40,16 @@ func TestMakeRoom(t *testing.T) {
 	defer b.Root.Close()
 	writeAt(t, b, "mail", "current", now)
 	free := disk.FreeSpace(dir)
-	if free < 0 || free > 500*gib {
-		t.Skip("the size of this disk is unknown, or too large for the test")
+	if free < 0 {
+		t.Fatal("the free space is unknown")
 	}
 	for _, tt := range []struct {
 		need int64
 		left int
 	}{
 		{free / 2, 2},
-		{2*free + 100*gib, 2}, // deleting the old versions would not help
-		{free + 5*gib - free/64, 1},
+		{2*free + 5*size, 2}, // deleting the old versions would not help
+		{free + size/4 - free/64, 1},
 	} {
 		b.Old.Clock = now
 		b.MakeRoom(tt.need) // deletes nothing, because all are younger

@@ -15,6 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 )
 
 func must(t *testing.T, err error) {
@@ -114,10 +115,11 @@ func replaceFile(t *testing.T, b *Batch, text string) error {
 }
 
 func TestReplacedFileIsNeverMissing(t *testing.T) {
+	sharetest.NeedExchange(t)
 	b := openTestBatch(t)
 	must(t, errors.Join(b.Root.WriteFile("config", nil, 0o600), b.Root.WriteFile("staged", nil, 0o600)))
 	if err := disk.Exchange(b.Root, "config", "staged"); err != nil {
-		t.Skipf("this disk can't exchange files: %v", err)
+		t.Fatal(err)
 	}
 	var done, missing atomic.Bool
 	var reading sync.WaitGroup

@@ -4,10 +4,13 @@ import (
 	"os"
 	"sync"
 	"testing"
+
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 )
 
 func TestFileWithAWriterIsNotReadWhileItsDirectoryMoves(t *testing.T) {
 	t.Parallel()
+	sharetest.NeedVisibleWriters(t)
 	f := newTestLoop(t, t.TempDir())
 	root, err := os.OpenRoot(f.dir)
 	if err != nil {

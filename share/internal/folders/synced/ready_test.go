@@ -14,10 +14,12 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/shares/inuse"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 )
 
 // openWithFiles returns a folder with these files, and the identity of the first one.
 func openWithFiles(t *testing.T, localsAndTexts ...string) (*os.Root, disk.Identity) {
+	sharetest.NeedChangeTimes(t)
 	root, err := os.OpenRoot(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
@@ -31,9 +33,6 @@ func openWithFiles(t *testing.T, localsAndTexts ...string) (*os.Root, disk.Ident
 	info, statErr := disk.LstatIn(root, localsAndTexts[0])
 	if err := errors.Join(err, statErr); err != nil {
 		t.Fatal(err)
-	}
-	if disk.IdentityOf(info).Settable() {
-		t.Skip("the times on this disk prove no rest")
 	}
 	return root, disk.IdentityOf(info)
 }

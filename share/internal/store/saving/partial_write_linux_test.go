@@ -5,19 +5,21 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"golang.org/x/sys/unix"
 )
 
 // openLargeFilm returns a partial file on a disk that takes direct writes.
 func openLargeFilm(t *testing.T, isUnseeded bool) *partialFile {
 	t.Helper()
+	sharetest.NeedDirectWrites(t)
 	p := openFilm(t)
 	p.isUnseeded = isUnseeded
 	if _, err := p.Prepare(directFrom, nil); err != nil {
 		t.Fatal(err)
 	}
 	if p.direct == nil {
-		t.Skip("this disk takes no direct writes")
+		t.Fatal("the disk takes direct writes, but the file does not use them")
 	}
 	return p
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 )
 
 // moodyDisk writes to a real file, but slowly or with failures, as the test says.
@@ -93,10 +94,11 @@ func checkFilm(t *testing.T, f *os.File, want []byte) {
 }
 
 func TestDirectWritesArriveInAnyOrder(t *testing.T) {
+	sharetest.NeedDirectWrites(t)
 	f := createFilm(t)
 	w := NewDirectWriter(f)
 	if w == nil {
-		t.Skip("this disk takes no direct writes")
+		t.Fatal("the disk takes direct writes, but there is no writer for them")
 	}
 	data := randomGroups(48)
 

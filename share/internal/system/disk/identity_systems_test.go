@@ -5,7 +5,6 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -80,9 +79,7 @@ func TestIdentityOfEarlierVersionsOnWindowsIsComparedBySizeAndTime(t *testing.T)
 }
 
 func TestWriterIsDetected(t *testing.T) {
-	if runtime.GOOS != "linux" && runtime.GOOS != "windows" {
-		t.Skip("this system does not reveal writers")
-	}
+	sharetest.NeedVisibleWriters(t)
 	root, f := openTestFile(t)
 	if HasWriter(f) {
 		t.Error("a reader counts as a writer")

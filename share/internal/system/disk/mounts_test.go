@@ -45,8 +45,11 @@ func TestWalkRecordsEachMount(t *testing.T) {
 
 // /proc has another device number than /, as a subvolume of btrfs has, which is not in the list of mounts.
 func TestSubvolumeIsNoMountPoint(t *testing.T) {
-	if _, err := os.Stat("/proc/1"); err != nil || !IsMountPoint("/proc") {
+	if _, err := os.Stat("/proc/1"); err != nil {
 		t.Skip("needs /proc")
+	}
+	if !IsMountPoint("/proc") {
+		t.Error("/proc is no mount point")
 	}
 	for _, tt := range []struct {
 		mounted []string

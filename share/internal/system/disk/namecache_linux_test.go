@@ -5,17 +5,18 @@ import (
 	"os"
 	"slices"
 	"testing"
+
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 )
 
 func TestLargeDirectoryIsListedAgainOnlyAfterAChange(t *testing.T) {
+	sharetest.NeedLocalDisk(t)
+	sharetest.NeedChangeTimes(t)
 	root, err := os.OpenRoot(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer root.Close()
-	if IsRemote(root.Name()) {
-		t.Skip("the names on a network disk are not remembered")
-	}
 	var c NameCache
 	add := func(name string) {
 		if err := root.WriteFile(name, nil, 0o600); err != nil {
@@ -29,7 +30,7 @@ func TestLargeDirectoryIsListedAgainOnlyAfterAChange(t *testing.T) {
 		if info, _ := root.Stat("."); i < cachedNamesMin+10 || (IdentityOf(info).Settable() && i < 2*cachedNamesMin) {
 			add(fmt.Sprint(i))
 		} else if IdentityOf(info).Settable() {
-			t.Skip("the times of this disk prove nothing")
+			t.Fatal("the ctimes of this disk are not trusted")
 		}
 		c.ReadNames(root, ".") // until the last change is older than a tick of the clock
 	}

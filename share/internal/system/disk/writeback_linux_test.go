@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"golang.org/x/sys/unix"
 )
 
@@ -46,6 +47,7 @@ func TestWritebackUncaches(t *testing.T) {
 // The disk begins to write the files of a directory before Sync is called. Sync reports if that has failed.
 func TestTreeSyncWritesEarly(t *testing.T) {
 	testset.Long(t, "waits for the writes of all programs")
+	sharetest.NeedSyncfs(t)
 	root, err := os.OpenRoot(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
@@ -61,9 +63,8 @@ func TestTreeSyncWritesEarly(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	var fs unix.Statfs_t
-	if err := unix.Fstatfs(int(f.Fd()), &fs); err != nil || fs.Type == unix.TMPFS_MAGIC || !tree.whole {
-		t.Skip("this file system keeps its data in memory, or can't be synced as a whole")
+	if !tree.whole {
+		t.Fatal("the file system is not synced as a whole")
 	}
 	writeMany := func() error {
 		for range earlySyncEvery {

@@ -12,8 +12,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
-	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/tests/librarytest"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 )
 
 // checkLeftOut adds a directory, and checks which entries it leaves out.
@@ -30,12 +30,9 @@ func checkLeftOut(t *testing.T, p *librarytest.Peer, dir string, o share.AddOpti
 
 func TestRestrictionSurvivesARenameAndAnEdit(t *testing.T) {
 	t.Parallel()
+	sharetest.NeedBirthTimes(t)
 	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
 	dir := filepath.Dir(ann.Write(t, "docs/flyer", []byte("flyer")))
-	info, _ := disk.Lstat(dir)
-	if _, known := disk.BirthTime(dir, info); !known {
-		t.Skip("needs a disk that records when a file was created")
-	}
 	private := share.AddOptions{Scope: share.Scope{Unlisted: true}}
 	ann.Add(t, ann.Write(t, "docs/tax", []byte("tax")), private)
 	ann.Add(t, filepath.Dir(ann.Write(t, "docs/bank/2025", []byte("2025"))), private)
@@ -99,13 +96,10 @@ func TestShareThatLosesItsNameIsNoLongerWatched(t *testing.T) {
 
 func TestPrivateDownloadStaysOutUntilItIsMovedToAnotherFolder(t *testing.T) {
 	t.Parallel()
+	sharetest.NeedBirthTimes(t)
 	net := librarytest.StartNetwork(t, 2)
 	ann, bob := net[1], net[2]
 	docs := filepath.Dir(bob.Write(t, "docs/flyer", []byte("flyer")))
-	info, _ := disk.Lstat(docs)
-	if _, known := disk.BirthTime(docs, info); !known {
-		t.Skip("needs a disk that records when a file was created")
-	}
 	for _, name := range []string{"pay", "tax", "photo"} {
 		ann.Add(t, ann.Write(t, name, []byte(name)), share.AddOptions{Scope: share.Scope{To: bob.ID()}})
 		if _, err := bob.Get(t, name, share.GetOptions{Dir: docs}); err != nil {

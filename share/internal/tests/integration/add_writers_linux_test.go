@@ -19,6 +19,7 @@ import (
 // right all the same.
 func TestAddSeesWritesThroughAMapping(t *testing.T) {
 	t.Parallel()
+	sharetest.NeedVisibleWriters(t)
 	l := librarytest.Open(t, share.Config{})
 	path := sharetest.WriteFile(t, t.TempDir(), "db", "one")
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
@@ -53,6 +54,7 @@ func TestAddSeesWritesThroughAMapping(t *testing.T) {
 // The user learns that a file is still being copied when it is shared or sent.
 func TestAddWarnsOfWriters(t *testing.T) {
 	t.Parallel()
+	sharetest.NeedVisibleWriters(t)
 	l := librarytest.Open(t, share.Config{})
 	path := filepath.Join(t.TempDir(), "film.mp4")
 	f, err := os.Create(path)

@@ -31,7 +31,7 @@ func TestFileThatIsMovedBackAfterACrashStays(t *testing.T) {
 	ann, bob := startPair(t, with(filler, tree{"plan": "first"}))
 	bob.stop()
 	ann.Lib.SetLimits(0, 16<<10)
-	successor := strings.Repeat("second", 1<<18)
+	successor := strings.Repeat("second", 170_000) // from 1 MiB, a system that hides writers would send it later than the rename
 	bob.rename("plan", "old plan")
 	bob.write(tree{"plan": successor})
 	must(t, os.Chtimes(bob.path("plan"), time.Now(), time.Now().Add(time.Minute)))

@@ -6,6 +6,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -23,6 +24,7 @@ func (d *device) joinAtOnce(inviter *device) {
 
 func TestFilesArriveWhileTheFirstDeviceStillReads(t *testing.T) {
 	t.Parallel()
+	sharetest.NeedVisibleWriters(t) // otherwise a large new file waits before it is read
 	files := with(filler, tree{"films/long": "begins"})
 	ann, bob := newDevice(t, "ann", files), newDevice(t, "bob", nil)
 	must(t, os.Truncate(ann.path("films/long"), 200<<30))

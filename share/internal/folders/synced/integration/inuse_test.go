@@ -5,7 +5,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 )
 
 // makePage returns a page of an encrypted database, which has no readable header.
@@ -49,9 +49,7 @@ func TestLogsAndLocksThatCrashesLeave(t *testing.T) {
 
 func TestSaveOfAnOpenDocumentIsSent(t *testing.T) {
 	t.Parallel()
-	if runtime.GOOS != "linux" && runtime.GOOS != "windows" {
-		t.Skip("needs a system that reveals writers")
-	}
+	sharetest.NeedVisibleWriters(t)
 	files := with(filler, tree{"Report.docx": "first", "Export.docx": "first"})
 	ann, bob := startPair(t, files)
 	document, err := os.OpenFile(ann.path("Report.docx"), os.O_RDWR, 0)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 )
 
 type modes = map[string]fs.FileMode
@@ -159,6 +160,7 @@ func TestEditOfAPrivateCopyIsPrivate(t *testing.T) {
 
 func TestChmodDoesNotOpenAVersionThatTheUserHasNotSeen(t *testing.T) {
 	t.Parallel()
+	sharetest.NeedVisibleWriters(t)
 	ann := newDevice(t, "ann", with(filler, tree{"key": "k"}))
 	bob := newDevice(t, "bob", nil)
 	ann.chmod(modes{"key": 0o600})

@@ -8,11 +8,13 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
 func TestJoiningDeviceWaitsUntilAllFilesAreRead(t *testing.T) {
 	t.Parallel()
+	sharetest.NeedVisibleWriters(t) // otherwise a large new file waits before it is read
 	ann := newDevice(t, "ann", with(filler, tree{"film": "begins"}))
 	bob := newDevice(t, "bob", nil)
 	must(t, os.Truncate(ann.path("film"), 200<<30))

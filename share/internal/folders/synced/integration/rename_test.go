@@ -13,6 +13,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -66,6 +67,7 @@ func TestRenameMovesTheFilesThatOnlyOthersHave(t *testing.T) {
 
 func TestFileThatIsWrittenMovesWithItsDirectory(t *testing.T) {
 	t.Parallel()
+	sharetest.NeedVisibleWriters(t)
 	if runtime.GOOS != "linux" {
 		t.Skip("needs a system that shows writers, and renames their directories")
 	}
@@ -192,10 +194,8 @@ func TestDeletionDoesNotWaitForAnUnrelatedFile(t *testing.T) {
 
 func TestDirectoryMovesWithTheFilesThatAreNotHere(t *testing.T) {
 	t.Parallel()
+	sharetest.NeedBirthTimes(t)
 	ann, bob := startPair(t, with(filler, tree{"freed/a": "a", "part/b": "b", "part/away/c": "c", "unselected/d": "d"}))
-	if _, known := disk.BirthTime(bob.dir, bob.stat(".")); !known {
-		t.Skip("this disk can't tell a renamed directory from a new one")
-	}
 	for _, local := range []string{"freed/a", "part/away", "unselected"} {
 		bob.free(local, share.ChooseOptions{})
 	}
@@ -209,6 +209,7 @@ func TestDirectoryMovesWithTheFilesThatAreNotHere(t *testing.T) {
 
 func TestFreedFilesFollowADirectoryThatGivesItsNameAway(t *testing.T) {
 	t.Parallel()
+	sharetest.NeedBirthTimes(t)
 	files := tree{"a/here": "1", "a/freed": "22", "a/both": "333", "a/mixed": "4444", "a/sub/deep": "55555", "b/here": "666666", "b/both": "7777777", "b/mixed": "88888888"}
 	// moveTo returns the files of the two directories under other names.
 	moveTo := func(files tree, a, b string) tree {
@@ -230,9 +231,6 @@ func TestFreedFilesFollowADirectoryThatGivesItsNameAway(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			ann, bob := startPair(t, with(filler, files))
-			if _, known := disk.BirthTime(bob.dir, bob.stat(".")); !known {
-				t.Skip("this disk can't tell a renamed directory from a new one")
-			}
 			for _, local := range []string{"a/freed", "a/both", "a/mixed", "a/sub", "b/both"} {
 				bob.free(local, share.ChooseOptions{})
 			}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 )
 
 func (d *device) settle(since time.Time) share.Synced {
@@ -147,6 +148,7 @@ func TestDownloadOfABrowserIsNoProblem(t *testing.T) {
 		t.Skip("other systems may not reveal the writer")
 	}
 	t.Parallel()
+	sharetest.NeedVisibleWriters(t)
 	ann, bob := startPair(t, filler)
 	for _, name := range []string{"film.crdownload", "mailbox"} {
 		file, err := os.Create(ann.path(name))

@@ -12,6 +12,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
@@ -430,6 +431,7 @@ func TestAnswerCoversThousandsOfEmptiedFiles(t *testing.T) {
 // A file looks like this while the system empties it for a program that saves it.
 func TestFileThatIsBeingSavedWasNotEmptiedByACrash(t *testing.T) {
 	t.Parallel()
+	sharetest.NeedVisibleWriters(t)
 	ann, bob := startPair(t, filler)
 	bob.stop()
 	info, err := os.Stat(bob.path("1"))
