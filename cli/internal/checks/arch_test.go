@@ -26,7 +26,7 @@ const osfile = "node/osfile"
 
 // testHelpers lists packages that all tests may import.
 var testHelpers = []string{"share/synclab", "cli/control/internal/findingtest", "node/testset", "node/nodetest", "node/internal/ipfstest", "share/internal/tests/sharetest", "share/internal/tests/peertest", "share/internal/tests/librarytest", "cli/e2e/lab",
-	"cli/internal/household", "cli/internal/household/wires", "node/nodetest/wires"}
+	"cli/internal/household", "node/nodetest/wires"}
 
 // exclusiveImports lists the packages or files that may import a large module. imported is the path of the
 // module or the beginning of it.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/p2pshare/p2pshare/cli/internal/household/wires"
+	"github.com/p2pshare/p2pshare/node/nodetest/wires"
 )
 
 // A device is a computer, and stands for its user as well.

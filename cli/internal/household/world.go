@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/p2pshare/p2pshare/cli/internal/household/wires"
+	"github.com/p2pshare/p2pshare/node/nodetest/wires"
 )
 
 // stepsPerHistory is a compromise: a longer history has more names in use, and each visit of a stranger takes longer.
