@@ -22,6 +22,10 @@ func (ru *Rules) SuspendLeakingShares() error {
 		return nil
 	}
 
+	isRecovered := c.RecoverSpellings() == nil // on a full disk, the links are known only until the next start
+	restore := c.Spellings.IgnoreCaseOfMissing()
+	defer restore()
+
 	for r, err := range c.Shares() {
 		if err != nil {
 			return err
@@ -39,7 +43,9 @@ func (ru *Rules) SuspendLeakingShares() error {
 		}
 	}
 
-	c.SetComparedSpellings() // after an error, the next start compares them again
+	if isRecovered {
+		c.SetComparedSpellings() // after an error, the next start compares them again
+	}
 	return nil
 }
 

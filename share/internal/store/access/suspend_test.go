@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -13,12 +14,12 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// reopenAfterOldRelease opens the catalog again after a write that did not come from this release.
+// reopenAfterOldRelease opens the catalog again, as release 0.5.0 would have left it.
 func (f fixture) reopenAfterOldRelease(file string) {
 	f.must(f.Catalog.Close())
 	db, err := bbolt.Open(file, 0o600, nil)
 	f.must(err)
-	f.must(db.Update(func(*bbolt.Tx) error { return nil }))
+	f.must(db.Update(func(tx *bbolt.Tx) error { return tx.DeleteBucket([]byte("spellings")) }))
 	f.must(db.Close())
 
 	f.openCatalog(file)
@@ -41,18 +42,20 @@ func TestOldShareThatIgnoresAnotherSpellingIsSuspended(t *testing.T) {
 	sharetest.Symlink(t, "disk", filepath.Join(dir, "Documents"))
 
 	for name, c := range map[string]struct {
-		path, exclude      string
-		scope              report.Scope
-		hasEnded, suspends bool
+		public, path, exclude string
+		scope                 report.Scope
+		hasEnded, suspends    bool
 	}{
-		"for Bob":              {path: "disk/taxes", scope: forBob, suspends: true},
-		"for Bob, and removed": {path: "disk/taxes", scope: forBob, hasEnded: true, suspends: true},
-		"a part for Bob":       {path: "disk/taxes/sub", scope: forBob, suspends: true},
-		"a part excluded":      {path: "disk", exclude: "sub", suspends: true},
-		"public twice":         {path: "disk/taxes"},
-		"the parent for Bob":   {path: "disk", scope: forBob},
-		"a part that it lacks": {path: "disk/taxes/other", scope: forBob},
-		"itself excluded":      {path: "disk", exclude: "taxes"},
+		"for Bob":                {path: "disk/taxes", scope: forBob, suspends: true},
+		"for Bob, and removed":   {path: "disk/taxes", scope: forBob, hasEnded: true, suspends: true},
+		"removed through a link": {public: "disk/taxes", path: "Documents/taxes", scope: forBob, hasEnded: true, suspends: true},
+		"on a disk that is away": {public: "usb/Old/Taxes", path: "usb/old/taxes", scope: forBob, suspends: true},
+		"a part for Bob":         {path: "disk/taxes/sub", scope: forBob, suspends: true},
+		"a part excluded":        {path: "disk", exclude: "sub", suspends: true},
+		"public twice":           {path: "disk/taxes"},
+		"the parent for Bob":     {path: "disk", scope: forBob},
+		"a part that it lacks":   {path: "disk/taxes/other", scope: forBob},
+		"itself excluded":        {path: "disk", exclude: "taxes"},
 	} {
 		f := fixture{New(Config{Node: n}), t}
 		file := filepath.Join(t.TempDir(), "catalog.db")
@@ -67,7 +70,7 @@ func TestOldShareThatIgnoresAnotherSpellingIsSuspended(t *testing.T) {
 			return r
 		}
 
-		public := add("Documents/taxes", forAll, "")
+		public := add(cmp.Or(c.public, "Documents/taxes"), forAll, "")
 		if c.hasEnded {
 			f.must(f.Catalog.Restrict(filepath.Join(dir, c.path), c.scope))
 		} else {

@@ -17,8 +17,6 @@ import (
 // Open gives the stored paths to Catalog.Spellings. A bucket has those that are in no other key, because only their hash is:
 //
 //	spellings  path → the path of the share that add has updated when it was given this path, or ""
-//
-// The sequence number of that bucket is the ID of the last transaction, unless a release up to 0.5.0 has written since.
 var bucketSpellings = []byte("spellings")
 
 // loadSpellings fills c.Spellings. paths are those of the records.
@@ -217,25 +215,4 @@ func (c *Catalog) rememberSpellings(paths ...string) error {
 		}
 		return nil
 	})
-}
-
-// HasComparedSpellings is false if a release that does not compare spellings has used the catalog since SetComparedSpellings.
-func (c *Catalog) HasComparedSpellings() bool { return c.db.facts.hasComparedSpellings.Load() }
-
-// SetComparedSpellings records that no share ignores a restriction under another spelling.
-func (c *Catalog) SetComparedSpellings() error {
-	c.db.facts.hasComparedSpellings.Store(true)
-	return c.db.Update(func(*bbolt.Tx) error { return nil })
-}
-
-// hasOnlyOwnWrites reports whether the transaction before tx has ended with markOwnWrite, or the catalog has never had a share.
-func hasOnlyOwnWrites(tx *bbolt.Tx) bool {
-	return tx.Bucket(bucketSpellings).Sequence() == uint64(tx.ID()-1) || tx.Bucket(bucketShares).Sequence() == 0
-}
-
-func (d database) markOwnWrite(tx *bbolt.Tx) error {
-	if !d.facts.hasComparedSpellings.Load() {
-		return nil
-	}
-	return tx.Bucket(bucketSpellings).SetSequence(uint64(tx.ID()))
 }

@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-// Index knows the links and miscased names in the paths that it was given. Only Load, Add and Refresh read the disk. Its methods
+// Index knows the links and miscased names in the paths that it was given. Its lookups do not read the disk. Its methods
 // are safe for concurrent use.
 //
 // An alias is the beginning of a given path, up to a link or a miscased name. So all shares in ~/Documents have one alias, and most
@@ -159,12 +159,12 @@ func (r *reader) readPaths(paths []string) {
 }
 
 // reload is called after a link has changed, because the paths through it now lead to entries that were never read.
-func (x *Index) reload() {
-	x.mu.RLock()
-	paths := slices.Collect(maps.Keys(x.given))
-	x.mu.RUnlock()
+func (x *Index) reload() { x.Load(x.listGiven()) }
 
-	x.Load(paths)
+func (x *Index) listGiven() []string {
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	return slices.Collect(maps.Keys(x.given))
 }
 
 // store enters what r has read, and the paths for which it has done so. It reports whether a known entry has another target now.
