@@ -152,3 +152,32 @@ func TestOuterShareKeepsTheExclusionsOfManyEndedShares(t *testing.T) {
 		}
 	})
 }
+
+func TestEarlierTargetOfALinkStaysRestricted(t *testing.T) {
+	tellStory(t, func(w *world) {
+		ann, bob := w.addServer("ann"), w.addServer("bob")
+		w.saveAll(ann, "app/v1/one=1 app/v2/two=2 app/notes=3")
+		for _, version := range []string{"app/v1", "app/v2"} {
+			w.pointLink(ann, "current", version)
+			w.expect(ann, exitDone, "add current --to "+bob.id)
+		}
+
+		w.awaitEnd(w.launch(ann, "add app"))
+		w.expectDownload(bob, "app", "app/notes")
+	})
+}
+
+func TestWatchedShareLosesACopyThatBecomesARestrictedShare(t *testing.T) {
+	tellStory(t, func(w *world) {
+		synclab.SilenceNotifications(w.t)
+		ann, bob := w.addServer("ann"), w.addServer("bob")
+		w.saveAll(ann, "taxes/pay=secret disk/taxes/pay=secret disk/menu=soup")
+		w.expect(ann, exitDone, "add taxes --to "+bob.id)
+		w.expect(ann, exitDone, "add disk --watch")
+
+		w.must(os.RemoveAll(filepath.Join(ann.dir, "taxes")))
+		w.pointLink(ann, "taxes", "disk/taxes")
+		time.Sleep(11 * time.Minute)
+		w.expectDownload(bob, "disk", "disk/menu")
+	})
+}

@@ -104,6 +104,7 @@ func (a *addJob) addPathForUser(ctx context.Context) (_ report.Share, unchangedK
 		a.stopWatching(holder)
 	}
 	a.warnAndLiftRestriction(ctx, s)
+	a.adder.restrictRealPlaces(s)
 	a.rememberOwnExclusion()
 	a.applyExclusionsToOthers(ctx)
 	if a.options.Watch || a.previous.Watch != nil {

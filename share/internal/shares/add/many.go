@@ -156,6 +156,7 @@ func (ad *Adder) addFilesInBatch(ctx context.Context, paths []string, o Options,
 	if len(given) > 0 {
 		ad.Publisher.NotifyChange()
 	}
+	var added []report.Share
 	for i, f := range files {
 		if all[i].Key != 0 {
 			continue
@@ -166,11 +167,13 @@ func (ad *Adder) addFilesInBatch(ctx context.Context, paths []string, o Options,
 		}
 		all[i].Share = f.Record.Share
 		all[i].Key = f.Record.Key
+		added = append(added, f.Record.Share)
 		if !f.Alone {
 			works[i].options.WarnMessage = all[i].addWarning
 			works[i].warnAndLiftRestriction(ctx, f.Record.Share)
 		}
 	}
+	ad.restrictRealPlaces(added...)
 	meter.Flush()
 	return unhandled, nil
 }

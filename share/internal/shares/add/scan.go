@@ -16,6 +16,12 @@ import (
 // The functions enter and progress may be nil. Scan returns catalog.ErrReplaced if path is not a watched share
 // any more.
 func (ad *Adder) Scan(ctx context.Context, path string, files []string, enter func(dir string), progress func(report.Progress)) (result watch.Result, err error) {
+	if files == nil {
+		if err := ad.takeOutLinkedShares(ctx, path); err != nil {
+			return result, err
+		}
+	}
+
 	r, ok, err := ad.Catalog.ByPath(path)
 	if err == nil && (!ok || r.Watch == nil) {
 		err = catalog.ErrReplaced

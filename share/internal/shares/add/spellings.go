@@ -1,9 +1,11 @@
 package add
 
 import (
+	"context"
 	"errors"
 
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -62,4 +64,44 @@ func (a *addJob) replaceShare(old catalog.Record, now report.Share) error {
 		a.warnf("add.renamed", "its previous name %s is no longer shared", names.Escape(string(old.Name)))
 	}
 	return errors.Join(err, ad.Catalog.PutTypedAs(old.Path, now.Path), ad.Catalog.ForgetExclusion(old.Path))
+}
+
+// restrictRealPlaces records the limits of the new shares that are reached through links, so that their files stay restricted when a
+// link is pointed elsewhere.
+func (ad *Adder) restrictRealPlaces(added ...report.Share) {
+	paths := map[report.Scope][]string{}
+	for _, s := range added {
+		limits := s.Scope
+		limits.Bounds.Until = s.Term.Until
+		if isForFewerOrEnds(limits) && !ad.Access.IsPrivate(limits) && ad.Catalog.Spellings.FindAlias(s.Path) != "" {
+			paths[limits] = append(paths[limits], s.Path)
+		}
+	}
+
+	for limits, paths := range paths {
+		err := ad.Access.RestrictPaths(paths, catalog.Restriction{Scope: limits, Cause: catalog.CauseUser}, nil)
+		if err != nil { // only log it, because the shares have their limits
+			ad.Log.Warn("recording the restriction of a link's target failed", "path", paths[0], "err", err)
+		}
+	}
+}
+
+// takeOutLinkedShares is called before a whole scan of a directory. A restricted share may have been copied into it, and been
+// replaced by a link afterwards. The scan alone would keep the files that it has published meanwhile.
+func (ad *Adder) takeOutLinkedShares(ctx context.Context, dir string) error {
+	outer, _, err := ad.Catalog.ByPath(dir)
+	if err != nil || outer.Kind != names.KindDir {
+		return err
+	}
+
+	ad.Catalog.Spellings.Refresh()
+	inside, err := ad.Catalog.SharesInside(dir)
+
+	for _, r := range inside {
+		hasFiles, _ := ad.Catalog.HasFilesAt(outer.Key, r.Path) // after an error, the scan fails too
+		if hasFiles && r.Own && !disk.IsWithin(r.Path, dir) {
+			(&addJob{adder: ad}).takeOutOfWiderDirs(ctx, r.Share)
+		}
+	}
+	return err
 }

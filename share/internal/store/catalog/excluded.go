@@ -33,6 +33,8 @@ type Exclusion struct {
 	Mark EntryMark `json:"mark,omitzero"`
 	// Samples has some names in the directory if Mark has no time, because the disk may give its number to another directory.
 	Samples []string `json:"samples,omitempty"`
+	// Share is the path of the share with these patterns, if that is not Dir.
+	Share string `json:"share,omitempty"`
 	// WasMoved is true if the directory was no longer at Dir when its share ended.
 	WasMoved bool `json:"was_moved,omitempty"`
 }

@@ -1,6 +1,7 @@
 package exclusion
 
 import (
+	"cmp"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -100,7 +101,7 @@ func (d *renamedDirs) find(dir string) (binding, ended []catalog.Exclusion) {
 		return nil, nil
 	}
 	moveHere := func(e catalog.Exclusion) catalog.Exclusion {
-		return catalog.Exclusion{Dir: dir, Patterns: e.Patterns, Places: e.Places, Mark: mark, Samples: e.Samples}
+		return catalog.Exclusion{Dir: dir, Patterns: e.Patterns, Places: e.Places, Mark: mark, Samples: e.Samples, Share: cmp.Or(e.Share, e.Dir)}
 	}
 
 	for _, e := range d.kept[mark] {

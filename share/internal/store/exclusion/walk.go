@@ -92,15 +92,16 @@ func (r Rules) compile(set ruleSet, kind causeKind, list ...catalog.Exclusion) {
 			continue
 		}
 
+		why := cause{kind, cmp.Or(e.Share, e.Dir)}
 		matchesPattern := disk.NewFilter(e.Dir, e.Patterns)
 		for _, at := range positions {
 			matches := func(local string, isDir bool) bool { return matchesPattern(at.toRoot+local[len(at.fromRoot):], isDir) }
-			set[at.fromRoot] = append(set[at.fromRoot], rule{cause{kind, e.Dir}, matches})
+			set[at.fromRoot] = append(set[at.fromRoot], rule{why, matches})
 		}
 
 		for _, p := range e.Places {
 			matches := func(local string, _ bool) bool { return isAtPlace(p, r.findOnDisk(local)) }
-			set[p.Name] = append(set[p.Name], rule{cause{kind, e.Dir}, matches})
+			set[p.Name] = append(set[p.Name], rule{why, matches})
 		}
 	}
 }
