@@ -46,6 +46,10 @@ func newNotifier() (*notifier, error) {
 
 // BeginTree announces that root and directories below it are added next, parents first. They share one watch.
 func (d *dirEvents) BeginTree(root string) {
+	if d.simulated != nil {
+		return
+	}
+
 	d.notify.mu.Lock()
 	defer d.notify.mu.Unlock()
 	d.notify.root = root
@@ -53,6 +57,10 @@ func (d *dirEvents) BeginTree(root string) {
 
 // IsReported reports whether the system reports all changes in dir, which must have been added. A file server may leave some out.
 func (d *dirEvents) IsReported(dir string) bool {
+	if d.simulated != nil {
+		return true
+	}
+
 	d.notify.mu.Lock()
 	defer d.notify.mu.Unlock()
 	w := d.notify.watches[dir]
