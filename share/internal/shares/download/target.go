@@ -43,7 +43,7 @@ func (d *Download) chooseAndOpenTarget(name names.Name, id content.ID, kind name
 		name = d.what.Name // use the user's spelling, because the publisher's may have hidden characters
 	}
 	dir := cmp.Or(d.options.Target, d.options.Dir, ".")
-	d.Catalog.ReadSpellings(dir, filepath.Join(dir, string(name)))
+	d.Catalog.Spellings.Add(dir)
 	if t := d.options.Target; t != "" {
 		if info, err := os.Stat(t); err != nil || !info.IsDir() || (kind == names.KindDir && d.isEarlierDownload(t, name, id)) {
 			dir = filepath.Dir(t)
@@ -100,7 +100,11 @@ func (d *Download) placeTarget(at target, root *os.Root) target {
 // spellAsRecorded returns the path under which the catalog has the entry at path, so that it gets no second record.
 func (d *Download) spellAsRecorded(path string) string {
 	known := d.Catalog.Spellings
-	known.Add(path)
+	if disk.IsGone(path) { // no share has files there, and one command may save thousands of new entries
+		known.Add(path)
+	} else {
+		d.Catalog.ReadSpellings(path)
+	}
 
 	recorded := d.Catalog.PathOfShare(path)
 	if known.FindEntry(recorded).IsSame(known.FindEntry(path)) {
