@@ -181,3 +181,61 @@ func TestWatchedShareLosesACopyThatBecomesARestrictedShare(t *testing.T) {
 		w.expectDownload(bob, "disk", "disk/menu")
 	})
 }
+
+func TestIgnoredPathThroughALinkStaysOutAtItsRealPlace(t *testing.T) {
+	tellStory(t, func(w *world) {
+		ann, bob := w.addServer("ann"), w.addServer("bob")
+		w.createGroup(ann, bob)
+		w.saveAll(ann, "site/v1/SECRET=1 site/v1/page=2")
+		w.pointLink(ann, "site/cur", "v1")
+		w.saveFile(ann, "site/.p2pignore", "/cur\n/cur/SECRET\n!/v1/SECRET\n")
+
+		w.expectDownload(bob, w.sendAndShow(ann, "site", "sends"), "site/v1/page")
+		got, err := w.downloadAsGuest(w.home, w.awaitText(w.launch(ann, "serve-link ./site"), `(http://\S+)\s`), "")
+		if err != nil || len(got) != 1 || got.has("1") {
+			w.t.Errorf("the guest gets %q, %v; want only the page", got, err)
+		}
+
+		w.expect(ann, exitDone, "pin ./site --wait --replicas 2")
+		w.expectDownload(bob, "@office/site", "site/v1/page")
+		w.expect(ann, exitDone, "add site")
+		w.expectDownload(bob, "site", "site/v1/page")
+
+		code := w.sendAndShow(ann, "site/v1", `left out by .*site/.p2pignore: SECRET;`)
+		w.expectDownload(bob, code, "v1/page")
+	})
+}
+
+func TestExclusionsFollowALinkInAWatchedShare(t *testing.T) {
+	for _, how := range []struct{ lines, flags string }{{lines: "/cur/SECRET\n"}, {flags: " --exclude cur/SECRET"}} {
+		tellStory(t, func(w *world) {
+			synclab.SilenceNotifications(w.t)
+			ann, bob := w.addServer("ann"), w.addServer("bob")
+			w.saveAll(ann, "site/v1/SECRET=1 site/v1/page=2")
+			w.pointLink(ann, "site/cur", "v1")
+			w.saveFile(ann, "site/.p2pignore", "/cur\n"+how.lines)
+			w.expect(ann, exitDone, "add site --watch"+how.flags)
+			w.expectDownload(bob, "site", "site/v1/page")
+
+			w.must(os.RemoveAll(filepath.Join(ann.dir, "site/v1")))
+			w.saveAll(ann, "site/v2/SECRET=3 site/v2/page=4")
+			w.pointLink(ann, "site/cur", "v2")
+			time.Sleep(11 * time.Minute)
+			w.expectDownload(bob, "site", "site/v2/page")
+			w.expectDownload(bob, w.sendAndShow(ann, "site/v2", "left out.*: SECRET;"), "v2/page")
+		})
+	}
+}
+
+func TestInnerRuleReachesWhereItsLinkLeads(t *testing.T) {
+	tellStory(t, func(w *world) {
+		ann, bob := w.addServer("ann"), w.addServer("bob")
+		w.saveAll(ann, "code/common/key=1 code/common/lib=2 code/web/page=3")
+		w.pointLink(ann, "code/web/conf", "../common")
+		w.expect(ann, exitDone, "add code --exclude /web/conf")
+
+		w.saveFile(ann, "code/web/.p2pignore", "/conf\n/conf/key\n")
+		w.expect(ann, exitDone, "add code/web", "only 2 of its 3 files")
+		w.expectDownload(bob, "code", "code/common/lib", "code/web/page")
+	})
+}

@@ -38,8 +38,25 @@ func (r Rules) ForWalk(found *Findings) disk.Inherited {
 		}
 		return excluding.noteFirstMatch(found, local, isDir)
 	}
+	w.ListPatterns = func() []disk.PatternList { return r.listPatterns(found) }
 	w.NoteIncluded = func(local string, isDir bool) { ended.noteFirstMatch(found, local, isDir) }
 	return w
+}
+
+// listPatterns returns the patterns of the other shares.
+func (r Rules) listPatterns(found *Findings) (lists []disk.PatternList) {
+	for _, e := range r.ListInherited() {
+		if len(r.locate(e.Dir)) == 0 {
+			continue
+		}
+
+		patterns, _ := disk.ReadPatterns(e.Patterns) // add has checked them
+		note := func(local string, isDir bool) {
+			found.note(cause{excludedByShare, cmp.Or(e.Share, e.Dir)}, local, isDir)
+		}
+		lists = append(lists, disk.PatternList{Dir: e.Dir, Patterns: patterns, Note: note})
+	}
+	return lists
 }
 
 // findOnDisk returns the absolute path of an entry of the walk, without the symbolic links above its root.

@@ -17,6 +17,8 @@ type Inherited struct {
 	Above []DirAbove
 	// Excludes, if set, is like Walker.Exclude. An exception in one of the two does not undo the other.
 	Excludes Filter
+	// ListPatterns, if set, returns the patterns that Excludes applies. It is called after Excludes has seen the directories.
+	ListPatterns func() []PatternList
 
 	// NoteIgnored, if set, is called for an entry that the ignore file of a directory in Above leaves out.
 	NoteIgnored func(local string, isDir bool, by DirAbove)

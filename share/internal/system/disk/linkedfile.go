@@ -23,8 +23,8 @@ type linkedDirs struct {
 	deep    map[string]bool      // targets of links that the walk has reached through at least two other links
 }
 
-// HasLinkedDirs reports whether the last walk has reached directories through symbolic links.
-func (w *Walker) HasLinkedDirs() bool { return len(w.linked.at) > 0 }
+// HasLinkedDirs reports whether the last walk has reached directories through symbolic links, or one of its patterns has.
+func (w *Walker) HasLinkedDirs() bool { return len(w.linked.at)+len(w.through.byTarget) > 0 }
 
 // isRepeatedLink reports whether to skip the symbolic link at a path. If the packages of one project link to each other, the
 // number of paths through their links grows exponentially. So a link below another link is skipped if the walk also reaches the

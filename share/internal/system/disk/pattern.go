@@ -25,6 +25,7 @@ type Pattern struct {
 	keep    bool // the pattern begins with '!', so it includes entries that an earlier pattern has excluded
 	dirOnly bool
 	deep    bool    // matches names in any directory
+	dirs    string  // the text before the last '/'
 	start   string  // the text before the first special character
 	tokens  []token // the rest of the pattern
 }
@@ -61,6 +62,7 @@ func ParsePattern(text string) (p Pattern, err error) {
 	p.dirOnly = dirOnly
 	p.deep = !strings.Contains(glob, "/")
 	glob = names.Normalize(strings.TrimPrefix(glob, "/"))
+	p.dirs = glob[:max(0, strings.LastIndexByte(glob, '/'))]
 	p.start = glob
 	if i := strings.IndexAny(glob, `*?[\`); i >= 0 {
 		p.start = glob[:i]

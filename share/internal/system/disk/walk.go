@@ -52,7 +52,8 @@ type Walker struct {
 	Includes func(p names.Path, isDir bool) bool
 	// Only, if set, limits the walk: it returns the names to visit in a directory. An entry need not exist.
 	Only func(dir string) []string
-	// Visits, if set, also limits the walk: it returns false for the entries that are not looked at.
+	// Visits, if set, also limits the walk: it returns false for the entries that are not looked at, unless a pattern of the
+	// visited ones reaches them through a link.
 	Visits func(local string) bool
 	// LinkToHidden, if set, is called for each symbolic link to a directory that is left out as hidden, maybe twice. Such a link
 	// is then left out too.
@@ -82,6 +83,7 @@ type Walker struct {
 	above    *patterns       // patterns of the ignore files in Inherited.Above
 	ctx      context.Context // context of Walk
 	linked   linkedDirs
+	through  linkedRules
 }
 
 // isExcluded reports whether rules exclude the entry at the path local.
@@ -93,12 +95,16 @@ func (w *Walker) isExcluded(local string, dir bool, ignored *patterns) bool {
 
 	file := ignored.findExcludingFile(seen, dir)
 	if file == nil {
-		return w.Inherited.Excludes != nil && w.Inherited.Excludes(local, dir)
+		return (w.Inherited.Excludes != nil && w.Inherited.Excludes(local, dir)) || w.through.excludes(local, dir)
 	}
-	if file.above.Dir != "" && w.Inherited.NoteIgnored != nil {
-		w.Inherited.NoteIgnored(local, dir, file.above)
-	}
+	w.noteIgnored(local, dir, file)
 	return true
+}
+
+func (w *Walker) noteIgnored(local string, dir bool, by *patterns) {
+	if by.above.Dir != "" && w.Inherited.NoteIgnored != nil {
+		w.Inherited.NoteIgnored(local, dir, by.above)
+	}
 }
 
 var errUnmounted = errors.New("its disk is no longer mounted")
@@ -176,7 +182,7 @@ func (w *Walker) forEachSharedChild(dir string, ignored *patterns, each func(Wal
 		if err := w.ctx.Err(); err != nil {
 			return nil, err
 		}
-		if w.Visits != nil && !w.Visits(base+name) {
+		if w.Visits != nil && !w.Visits(base+name) && !w.through.mayReach(base+name) {
 			continue
 		}
 		if c, ok := w.decideWhetherToShare(in, base, name, ignored); ok && !each(c) {
@@ -336,6 +342,7 @@ func (w *Walker) Walk(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	w.through = w.findLinkedRules()
 
 	err = w.walkDir(".", w.above, []Identity{IdentityOf(info)})
 	if closed, ok := errors.AsType[*closedDir](err); ok {
