@@ -239,3 +239,35 @@ func TestInnerRuleReachesWhereItsLinkLeads(t *testing.T) {
 		w.expectDownload(bob, "code", "code/common/lib", "code/web/page")
 	})
 }
+
+func TestSharedFileIsFoundAfterItWasMovedAndLinkedBack(t *testing.T) {
+	moves := map[string]func(w *world, d *device){
+		"renamed":           func(w *world, d *device) { w.moveFile(d, "talk", "disk/speech") },
+		"copied and edited": func(w *world, d *device) { w.saveFile(d, "disk/speech", "more words") },
+	}
+	for name, move := range moves {
+		begin := func(w *world) (ann, bob *device) {
+			ann, bob = w.addServer("ann"), w.addServer("bob")
+			w.saveAll(ann, "talk=words disk/other=1")
+			w.expect(ann, exitDone, "add talk")
+			move(w, ann)
+			w.pointLink(ann, "talk", "disk/speech")
+			return ann, bob
+		}
+
+		t.Run(name+", get", func(t *testing.T) {
+			tellStory(t, func(w *world) {
+				ann, bob := begin(w)
+				w.expect(bob, exitDone, "add "+w.saveFile(bob, "song", "tune"))
+				w.awaitText(w.launch(ann, "get song --force -o disk/speech"), "would change your share .*talk")
+			})
+		})
+		t.Run(name+", add", func(t *testing.T) {
+			tellStory(t, func(w *world) {
+				ann, bob := begin(w)
+				w.expect(ann, exitDone, "add disk/speech --to "+bob.id, "talk is no longer shared")
+				w.expect(w.addServer("eve"), exitNotFound, "get talk")
+			})
+		})
+	}
+}

@@ -94,7 +94,7 @@ func (ad *Adder) takeOutLinkedShares(ctx context.Context, dir string) error {
 		return err
 	}
 
-	ad.Catalog.Spellings.Refresh()
+	ad.Catalog.ReadSpellings()
 	inside, err := ad.Catalog.SharesInside(dir)
 
 	for _, r := range inside {

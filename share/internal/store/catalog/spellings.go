@@ -1,12 +1,10 @@
 package catalog
 
 import (
-	"bytes"
 	"path/filepath"
 	"slices"
 
 	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
-	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 	"go.etcd.io/bbolt"
 )
@@ -44,8 +42,8 @@ func (c *Catalog) loadSpellings(paths []string) error {
 // ReadSpellings finds out where the absolute paths of a command lead now, and which stored paths lead to the same places.
 func (c *Catalog) ReadSpellings(paths ...string) {
 	c.Spellings.Refresh()
+	c.Spellings.RefreshFiles(c.isStored)
 	c.Spellings.Add(paths...)
-	c.Spellings.Load(c.listFilesNamedLike(paths))
 }
 
 // ReadRealPath calls ReadSpellings, and returns the real form of path. Followed and synced directories are stored under that form.
@@ -54,22 +52,22 @@ func (c *Catalog) ReadRealPath(path string) string {
 	return c.Spellings.Find(filepath.Clean(path)).Real()
 }
 
-// listFilesNamedLike returns the path of the newest shared file for the name of each path. Such a file may have been moved and
-// replaced by a link, which Spellings.Refresh notices only for directories.
-func (c *Catalog) listFilesNamedLike(paths []string) (found []string) {
-	c.db.View(func(tx *bbolt.Tx) error { // after an error, the caller's next request fails too
-		for _, path := range paths {
-			name, err := names.ParseName(filepath.Base(path))
-			if err != nil || tx.Bucket(bucketPaths).Get([]byte(path)) != nil {
-				continue
-			}
-			if r, _, _ := shares.getInTx(tx, newestShareNamed(tx, name.Digest()).Bytes()); r.Kind == names.KindFile {
-				found = append(found, r.Path)
-			}
-		}
-		return nil
+// isStored reports whether the next Open would read a spelling of path, for a record or a restriction.
+func (c *Catalog) isStored(path string) bool {
+	spellings := c.listEntrySpellings(path)
+	found, _ := queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) { // after an error, the caller's next request fails too
+		return slices.ContainsFunc(spellings, func(spelled string) bool {
+			hasRecord := tx.Bucket(bucketPaths).Get([]byte(spelled)) != nil || hasKeyWithPrefix(tx.Bucket(bucketOwned), ownedPrefix(spelled))
+			return hasRecord || isRemembered(tx, spelled)
+		}), nil
 	})
 	return found
+}
+
+// isRemembered reports whether bucketSpellings has a path. Its value may be empty.
+func isRemembered(tx *bbolt.Tx, path string) bool {
+	k, _ := tx.Bucket(bucketSpellings).Cursor().Seek([]byte(path))
+	return string(k) == path
 }
 
 // ListSpellings returns the known paths of the same place, beginning with path itself.
@@ -197,7 +195,7 @@ func (c *Catalog) rememberSpellings(paths ...string) error {
 	var unknown [][]byte
 	err := c.db.View(func(tx *bbolt.Tx) error {
 		for _, path := range paths {
-			if k, _ := tx.Bucket(bucketSpellings).Cursor().Seek([]byte(path)); path != "" && !bytes.Equal(k, []byte(path)) {
+			if path != "" && !isRemembered(tx, path) {
 				unknown = append(unknown, []byte(path))
 			}
 		}

@@ -21,6 +21,8 @@ type Index struct {
 	targets map[string]entry     // the links and miscased names
 	at      map[string][]string  // the aliases by each of their forms
 	below   map[string][]string  // the aliases by each directory above one of their forms
+
+	fileDirs map[string]stamp // the directories of the given plain files, each as it was before RefreshFiles last listed it
 }
 
 // knownDir is a directory on the way to a given path.
@@ -38,6 +40,8 @@ func NewIndex() *Index {
 		targets: map[string]entry{},
 		at:      map[string][]string{},
 		below:   map[string][]string{},
+
+		fileDirs: map[string]stamp{},
 	}
 }
 
@@ -189,6 +193,7 @@ func (x *Index) store(r *reader, paths []string) (hasChanged bool) {
 		forms, alias := resolve(path, x.findTarget)
 		if alias != path && r.entries[forms.Real()].kind == file {
 			path = filepath.Dir(path)
+			x.enterFileDir(path)
 		}
 		x.given[path] = true
 	}
@@ -208,6 +213,9 @@ func (x *Index) store(r *reader, paths []string) (hasChanged bool) {
 // storeEntry reports whether the entry was known, and whether its target differs from the one that was assumed.
 func (x *Index) storeEntry(path string, e entry) (wasKnown, isDifferent bool) {
 	parent := parentOf(path)
+	if e.kind == file {
+		x.enterFileDir(parent)
+	}
 	if e.kind == file && x.dirs[parent] == nil {
 		return false, false
 	}

@@ -30,6 +30,7 @@ type reader struct {
 	entries map[string]entry
 	dirs    map[string]*dirNames // a nil value: the directory distinguishes letter case
 	stamps  map[string]stamp     // of the directories whose known entries were all read
+	links   []string             // those that RefreshFiles has listed
 	watch   *watchdog            // nil: the reader waits for any disk
 }
 

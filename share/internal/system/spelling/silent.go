@@ -3,6 +3,7 @@ package spelling
 import (
 	"context"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -115,4 +116,9 @@ func (w *watchdog) awaitEnd(done <-chan struct{}) (path string, isBlocked bool) 
 			return *before, true
 		}
 	}
+}
+
+// isBelowSilent reports whether path, or a directory above it, is silent.
+func (w *watchdog) isBelowSilent(path string) bool {
+	return slices.ContainsFunc(slices.Collect(steps(path)), w.silent.has)
 }

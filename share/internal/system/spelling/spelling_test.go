@@ -145,6 +145,35 @@ func TestRefreshReadsOnlyChangedDirectories(t *testing.T) {
 	d.expectSpellings(x, "moved", "photos/7")
 }
 
+func TestRefreshFilesListsOnlyChangedDirectories(t *testing.T) {
+	d := newTree(t, "disk/talks")
+	d.link("talks", "disk/talks")
+	d.must(os.WriteFile(d.path("talks/old"), nil, 0o644))
+	x := NewIndex()
+	x.Add(d.path("talks/old"))
+
+	refreshAfter := func(age time.Duration) {
+		d.must(os.Chtimes(d.path("talks"), time.Time{}, time.Now().Add(-age)))
+		x.RefreshFiles(func(path string) bool { return filepath.Base(path) == "old" })
+	}
+	refreshAfter(2 * time.Hour)
+
+	d.must(os.Rename(d.path("talks/old"), d.path("new")))
+	d.link("talks/old", "../../new")
+	d.link("talks/unknown", "../../new")
+	refreshAfter(time.Hour)
+	d.expectSpellings(x, "new", "disk/talks/old", "talks/old")
+
+	var asked []string
+	x.RefreshFiles(func(path string) bool {
+		asked = append(asked, path)
+		return false
+	})
+	if slices.Contains(asked, d.path("talks/unknown")) {
+		t.Errorf("an unchanged directory was listed again, with the links %q", asked)
+	}
+}
+
 func TestSilentDiskDelaysOnlyTheFirstReading(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var silent silentPaths
