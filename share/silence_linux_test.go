@@ -87,3 +87,20 @@ func TestASilentDiskKeepsNobodyBack(t *testing.T) {
 	sharetest.WriteFile(t, far, "c", "when it is back")
 	w.becomes(far, AddOptions{})
 }
+
+func TestBelowCheckSkipsASilentDisk(t *testing.T) {
+	t.Parallel() // it mostly waits
+	near, far := t.TempDir(), t.TempDir()
+	mountSilent(t, far)
+
+	isBelow := NewBelowCheck([]string{near, filepath.Join(far, "removed")})
+	for path, want := range map[string]bool{
+		filepath.Join(far, "other"):        false,
+		filepath.Join(far, "removed/film"): true,
+		filepath.Join(near, "inner"):       true,
+	} {
+		if got := isBelow(path); got != want {
+			t.Errorf("%s is below: %v, want %v", path, got, want)
+		}
+	}
+}

@@ -12,16 +12,17 @@ import (
 // It is for p2pshare itself, and may change.
 func Contains(outer, inner string) bool { return spelling.Read(outer).Contains(spelling.Read(inner)) }
 
-// NewBelowCheck returns a function that reports whether a path lies inside one of many directories. All paths are absolute.
+// NewBelowCheck returns a function that reports whether a path lies inside one of many directories. All paths are absolute and
+// clean. It does not wait for a disk that is silent, so it misses the links there.
 //
 // It is for p2pshare itself, and may change.
 func NewBelowCheck(dirs []string) func(path string) bool {
 	known := spelling.NewIndex()
-	known.Add(dirs...)
+	known.Load(dirs)
 	dirs = slices.Sorted(slices.Values(dirs))
 
 	return func(path string) bool {
-		known.Add(path)
+		known.Load([]string{path})
 		above, _ := known.ListAround(known.Find(path))
 		return slices.ContainsFunc(above, func(dir string) bool {
 			_, found := slices.BinarySearch(dirs, dir)
