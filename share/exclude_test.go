@@ -1,6 +1,7 @@
 package share
 
 import (
+	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -86,8 +87,43 @@ func TestExclusionFollowsSymbolicLinks(t *testing.T) {
 	checkExclusion(t, "album/private", pics, home, []string{"/private"}, 2)
 	checkExclusion(t, "pics/private", filepath.Join(home, "album"), home, []string{"/private"}, 2)
 	checkExclusion(t, "secret", pics, home, []string{"secret", "/private"}, 2)
-	checkExclusion(t, "pics/inner/id.jpg", pics, home, []string{"/private/id.jpg"}, 1)
+	checkExclusion(t, "pics/inner/id.jpg", pics, home, []string{"/private/id.jpg", "/inner/id.jpg"}, 1)
 	checkExclusion(t, "pics/inner/", pics, home, []string{"/inner"}, 1)
+}
+
+func TestExclusionThroughALinkIsCounted(t *testing.T) {
+	home, pics := makePictures(t)
+	sharetest.Symlink(t, "private", filepath.Join(pics, "cur"))
+	sharetest.Symlink(t, "../docs", filepath.Join(pics, "out"))
+
+	checkExclusion(t, "/cur/id.jpg", pics, home, []string{"/cur/id.jpg"}, 1)
+	checkExclusion(t, "cur/i*", pics, home, []string{"cur/i*"}, 2)
+	checkExclusion(t, "/c*/id.jpg", pics, home, []string{"/c*/id.jpg"}, 1)
+	checkExclusion(t, "/cur/none", pics, home, []string{"/cur/none"}, 0)
+	checkExclusion(t, "/out/letter.txt", pics, home, []string{"/out/letter.txt"}, 1)
+	checkExclusion(t, "pics/cur/i*", pics, home, []string{"pics/cur/i*", "/private/i*", "/cur/i*"}, 2)
+	checkExclusion(t, "pics/out/letter.txt", pics, home, []string{"pics/out/letter.txt", "/out/letter.txt"}, 1)
+}
+
+func TestTypedExclusionHoldsAfterItsLinkIsPointedElsewhere(t *testing.T) {
+	home := t.TempDir()
+	site := sharetest.MakeFiles(t, filepath.Join(home, "site"), "v1/SECRET", "v1/page", "v2/SECRET", "v2/page")
+	link := filepath.Join(site, "cur")
+	sharetest.Symlink(t, "v1", link)
+	read, err := ReadExclusions(t.Context(), []string{"site/cur/SECRET", "site/cur"}, []string{site}, home)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if err := os.Remove(link); err != nil {
+		t.Fatal(err)
+	}
+	sharetest.Symlink(t, "v2", link)
+	l := openLibrary(t, Config{})
+	addTo(t, l, site, AddOptions{Exclude: read.Patterns[site]})
+	if files := sharedAt(t, l, site).Files; files != 2 {
+		t.Errorf("with %q, the share has %d files, want the two pages", read.Patterns[site], files)
+	}
 }
 
 func TestExclusionsOfSeveralPaths(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -16,10 +17,25 @@ import (
 
 // ReadExclusion returns the patterns for a text that a person has typed in workDir, to leave something out of dir. Both paths
 // are absolute. dir need not exist, and is empty if it is not known yet.
+//
+// A path through a link in dir gives patterns for its real and its typed form, because the link may be pointed elsewhere.
 func ReadExclusion(text, dir, workDir string) []string {
-	local, exists := findExistingPath(text, dir, workDir)
+	patterns := readExclusionWith(findBelow, text, dir, workDir)
+	for _, typed := range readExclusionWith(findTypedBelow, text, dir, workDir) {
+		if !slices.Contains(patterns, typed) {
+			patterns = append(patterns, typed)
+		}
+	}
+	return patterns
+}
+
+// pathFinder is findBelow or findTypedBelow.
+type pathFinder func(dir, target string) (local string, found bool)
+
+func readExclusionWith(find pathFinder, text, dir, workDir string) []string {
+	local, exists := findExistingPath(find, text, dir, workDir)
 	if !exists {
-		return readMissingPath(text, dir, workDir)
+		return readMissingPath(find, text, dir, workDir)
 	}
 	rule := "/" + globEscaper.Replace(local)
 	switch {
@@ -63,13 +79,13 @@ func IsExcludedWhole(text, path, workDir string) bool {
 var globEscaper = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
 
 // findExistingPath returns the entry of dir that text names, seen from workDir or else from dir itself.
-func findExistingPath(text, dir, workDir string) (local string, found bool) {
+func findExistingPath(find pathFinder, text, dir, workDir string) (local string, found bool) {
 	for _, base := range []string{workDir, dir} {
 		named := makeAbsolute(text, base)
 		if text == "" || !pathExists(named) {
 			continue
 		}
-		if local, ok := findBelow(dir, named); ok && local != "." {
+		if local, ok := find(dir, named); ok && local != "." {
 			return local, true
 		}
 	}
@@ -78,14 +94,14 @@ func findExistingPath(text, dir, workDir string) (local string, found bool) {
 
 // readMissingPath is ReadExclusion for a text that names no entry of dir. It may still be written as a path, such as
 // pics/*.raw, or a subfolder that a sync has yet to download.
-func readMissingPath(text, dir, workDir string) []string {
+func readMissingPath(find pathFinder, text, dir, workDir string) []string {
 	slashed := filepath.ToSlash(text)
 	named := makeAbsolute(text, workDir)
 	isOnlyPath := hasDotStep(text) || !isValidPattern(text)
 	if text != "" && isOnlyPath && pathExists(named) {
 		return nil // it names something outside dir
 	}
-	local, isInside := findBelow(dir, named)
+	local, isInside := find(dir, named)
 	if rest, isRelative := strings.CutPrefix(slashed, "./"); isRelative && !isInside {
 		local = path.Clean(rest)
 		isInside = true
@@ -110,9 +126,11 @@ func readMissingPath(text, dir, workDir string) []string {
 
 // escapeWorkDir escapes the start of local that is the path of workDir in dir, because the person has not typed it as a pattern.
 func escapeWorkDir(local, dir, workDir string) string {
-	start, _ := findBelow(dir, spelling.Real(workDir)) // empty if workDir is outside dir
-	if rest, found := strings.CutPrefix(local, start+"/"); found {
-		return globEscaper.Replace(start) + "/" + rest
+	for _, spelled := range []string{spelling.Real(workDir), workDir} {
+		start, _ := findTypedBelow(dir, spelled) // empty if workDir is outside dir
+		if rest, found := strings.CutPrefix(local, start+"/"); found {
+			return globEscaper.Replace(start) + "/" + rest
+		}
 	}
 	return local
 }
@@ -181,6 +199,21 @@ func findBelow(dir, target string) (local string, found bool) {
 		}
 	}
 	return "", false
+}
+
+// findTypedBelow is like findBelow, but keeps the way from the first link inside dir as it is.
+func findTypedBelow(dir, target string) (local string, found bool) {
+	local, found = findBelow(dir, target)
+	for at := filepath.Dir(target); at != filepath.Dir(at); at = filepath.Dir(at) {
+		if info, err := Lstat(at); err != nil || !osfile.IsLink(info) {
+			continue
+		}
+		if parent, ok := findBelow(dir, filepath.Dir(at)); ok {
+			local = path.Join(parent, filepath.ToSlash(target[len(filepath.Dir(at)):]))
+			found = true
+		}
+	}
+	return local, found
 }
 
 // findMountedAs returns the directory at or above target that is dir, which may be mounted in several places. If there is none, it

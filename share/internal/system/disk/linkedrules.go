@@ -41,9 +41,13 @@ func comparablePath(real string) string {
 	return strings.TrimSuffix(names.Normalize(filepath.ToSlash(real)), "/") + "/"
 }
 
+func (r *linkedRules) overlaps(target string) bool {
+	return strings.HasPrefix(target, r.root) || strings.HasPrefix(r.root, target)
+}
+
 // add ignores a target that does not overlap the root.
 func (r *linkedRules) add(target string, rule linkedRule) {
-	if !strings.HasPrefix(target, r.root) && !strings.HasPrefix(r.root, target) {
+	if !r.overlaps(target) {
 		return
 	}
 	if r.byTarget == nil {

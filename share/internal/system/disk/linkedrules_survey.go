@@ -27,7 +27,10 @@ func (w *Walker) findLinkedRules() linkedRules {
 
 	rules := linkedRules{root: comparablePath(s.root)}
 	for _, list := range s.lists {
-		s.links.traceList(list, rules.add)
+		if slices.ContainsFunc(list.Patterns, Pattern.mayGoThroughLink) {
+			list.Dir = spelling.Real(list.Dir)
+			s.links.traceList(list, ignoresCase, rules.add)
+		}
 	}
 	return rules
 }

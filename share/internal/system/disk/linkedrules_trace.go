@@ -37,20 +37,21 @@ func (t linkTree) add(entry string) {
 	t[dir][names.Normalize(name)] = name
 }
 
-// traceList calls found for each link that a pattern of the list goes through.
-func (t linkTree) traceList(list PatternList, found func(target string, rule linkedRule)) {
+// traceList calls found for each link that a pattern of the list goes through. list.Dir must be real. hasMetLink also counts the
+// links that lead nowhere.
+func (t linkTree) traceList(list PatternList, foldsCase func(dir string) bool, found func(target string, rule linkedRule)) (hasMetLink bool) {
 	byDirs := map[string][]Pattern{}
 	for _, p := range list.Patterns {
-		if !p.keep && p.dirs != "" && p.dirs != anyDirs {
+		if p.mayGoThroughLink() {
 			byDirs[p.dirs] = append(byDirs[p.dirs], p)
 		}
 	}
 	if len(byDirs) == 0 {
-		return
+		return false
 	}
 
-	tr := tracer{tree: t, fold: ignoresCase(list.Dir), leadsTo: map[string]string{}, through: map[tracedDir][]Pattern{}}
-	base := tracedDir{real: spelling.Real(list.Dir)}
+	tr := tracer{tree: t, fold: foldsCase(list.Dir), leadsTo: map[string]string{}, through: map[tracedDir][]Pattern{}}
+	base := tracedDir{real: list.Dir}
 	for dirs, group := range byDirs {
 		tr.group = group
 		tr.steps = strings.Split(dirs, "/")
@@ -58,13 +59,14 @@ func (t linkTree) traceList(list PatternList, found func(target string, rule lin
 		tr.visit(base, 0)
 	}
 	if len(tr.through) == 0 {
-		return
+		return tr.hasMetLink
 	}
 
 	all := tr.index(list.Patterns)
 	for link, through := range tr.through {
 		found(comparablePath(link.real), linkedRule{link.spelled, tr.index(through), all, list.Note})
 	}
+	return true
 }
 
 // anyDirs is the step of a pattern that matches any number of directories.
@@ -76,6 +78,8 @@ type tracer struct {
 	fold    bool
 	leadsTo map[string]string       // the results of findDir
 	through map[tracedDir][]Pattern // the patterns by the links that they go through
+
+	hasMetLink bool
 
 	group     []Pattern // the patterns that are being followed, which have the same directories
 	steps     []string  // those directories
@@ -162,15 +166,16 @@ func (tr *tracer) findDir(entry string, followsLink bool) string {
 
 	real, isKnown := tr.leadsTo[entry]
 	if !isKnown {
-		real = readRealDir(entry)
+		real = tr.readRealDir(entry)
 		tr.leadsTo[entry] = real
 	}
 	return real
 }
 
-func readRealDir(entry string) string {
+func (tr *tracer) readRealDir(entry string) string {
 	info, err := Lstat(entry)
 	if err == nil && osfile.IsLink(info) {
+		tr.hasMetLink = true
 		entry = spelling.Real(entry)
 		info, err = Stat(entry)
 	}

@@ -22,6 +22,7 @@ import (
 //
 // Source: git's dir.c and wildmatch.c, 2.39; testdata/gitignore.txt contains the results of git.
 type Pattern struct {
+	text    string
 	keep    bool // the pattern begins with '!', so it includes entries that an earlier pattern has excluded
 	dirOnly bool
 	deep    bool    // matches names in any directory
@@ -59,6 +60,7 @@ var errNoPattern = errors.New("is not a valid pattern")
 // ParsePattern parses a pattern in which '!' has no special meaning; see ReadPattern.
 func ParsePattern(text string) (p Pattern, err error) {
 	glob, dirOnly := strings.CutSuffix(text, "/")
+	p.text = text
 	p.dirOnly = dirOnly
 	p.deep = !strings.Contains(glob, "/")
 	glob = names.Normalize(strings.TrimPrefix(glob, "/"))
@@ -73,6 +75,14 @@ func ParsePattern(text string) (p Pattern, err error) {
 	}
 	return p, nil
 }
+
+// WithoutLinks returns a pattern that does not reach the entries behind the links in its directories.
+func (p Pattern) WithoutLinks() Pattern {
+	p.dirs = ""
+	return p
+}
+
+func (p Pattern) mayGoThroughLink() bool { return !p.keep && p.dirs != "" && p.dirs != anyDirs }
 
 // ReadPattern parses a pattern. If the text begins with '!', it returns two patterns. The first one excludes
 // names that begin with this '!', as in earlier versions of p2pshare. The second one includes entries that
