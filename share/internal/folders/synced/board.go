@@ -190,7 +190,7 @@ func (b *board) measureProgress() progress {
 	now.early = b.store.record.Reading || b.store.record.EarlyStamp != index.Stamp{}
 	if b.store.state != nil {
 		now.partial = b.store.state.HasChoices()
-		if now.partial || b.store.record.HasOwnRules() { // the others count what it lacks
+		if now.partial || b.store.hasOwnRules() { // the others count what it lacks
 			now.files = b.store.state.Files
 			now.away = b.store.state.AwayFiles
 		}

@@ -41,7 +41,7 @@ func (f *folder) changePatterns(exclude []string) error {
 	}
 
 	if len(texts) == len(exclude) {
-		if local := excludes.FindExposedFile(f.dir, f.syncer.System, former.ListPatterns(), f.findNamedDirs(texts).AddTo(texts)); local != "" {
+		if local := excludes.FindExposedFile(f.dir, f.syncer.System, f.store.getLinks(), former.ListPatterns(), f.findNamedDirs(texts).AddTo(texts)); local != "" {
 			return newRefusal("sync.other_patterns", "these patterns replace the earlier ones, so %s would be synced: repeat the earlier ones, or add --exclude '' to end them",
 				names.Escape(f.makeAbsolute(local)))
 		}

@@ -165,6 +165,7 @@ func (h *holdings) verifyFiles(ctx context.Context, files Files) Files {
 		}
 	})
 	rules := disk.NewRules(root, h.syncer.System.On(root), exclude, func(report.Problem) {})
+	rules.Links = h.store.getLinks()
 	mounted := h.syncer.Mounts.ListBelow(h.dir).Mounted
 	for p, local := range locals {
 		if index.IsAtOrBelowAny(local, mounted) { // it may be the file of the device that asks

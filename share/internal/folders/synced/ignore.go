@@ -43,6 +43,7 @@ func (ld *localDisk) newRulesWith(root *os.Root, patterns []disk.Pattern, proble
 	rules.Original = findOriginal
 	rules.Names = &ld.dirNames
 	rules.Foreign = ld.loadStignores
+	rules.Links = ld.store.getLinks()
 	return rules
 }
 
@@ -54,6 +55,7 @@ func (st *store) peekRules(root *os.Root, system disk.System) *disk.Rules {
 	rules := disk.NewRules(root, ld.system, patterns, func(report.Problem) {})
 	rules.Original = findOriginal
 	rules.Foreign = ld.peekStignores
+	rules.Links = st.getLinks()
 	return rules
 }
 

@@ -113,6 +113,10 @@ func (u *update) isBehindLink(local string) bool {
 // emptyAndRemoveDir removes a directory whose synced entries are gone. The remaining files exist on this device only, so they are
 // moved to the old versions and kept permanently, unless a rule of Syncthing allows to delete them.
 func (u *update) emptyAndRemoveDir(ctx context.Context, p names.Path, dir string) error {
+	if u.rules.HasLinkOutOf(dir) {
+		return problems.ErrHasLinkOfRule
+	}
+
 	left, err := disk.ReadNames(u.Root, dir)
 	if err != nil {
 		return err

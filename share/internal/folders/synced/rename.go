@@ -227,7 +227,7 @@ func (u *update) getsOtherRules(m move, p names.Path) bool {
 // staysExcluded reports whether all that is excluded below the directory from would be excluded below to as well. A rule may name
 // the old path, and only a person ends a rule. The result is also false if something in it is in use, or must not move.
 func (u *update) staysExcluded(from, to string, named excludes.NamedDirs) bool {
-	if disk.IsWithin(u.syncer.Dir, u.makeAbsolute(from)) {
+	if disk.IsWithin(u.syncer.Dir, u.makeAbsolute(from)) || u.rules.HasLinkOutOf(from) {
 		return false
 	}
 	patterns, _ := excludes.ParsePatterns(named.AddTo(u.store.getRecord().Exclude)) // they were parsed before

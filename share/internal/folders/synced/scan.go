@@ -80,6 +80,7 @@ type scan struct {
 	stale   []string // the files that only the catalog had before this scan, if that was not verified
 
 	named     namedDirsOfScan
+	links     []string // the local paths of those that the walk has met
 	rootInfo  fs.FileInfo
 	wasHeld   map[string]bool // the paths of the scope that had a problem before
 	ignorable map[string]bool // the paths of the scope that are excluded
@@ -247,12 +248,13 @@ func (s *scan) findChanges(whole bool) error {
 	if err == nil {
 		s.otherCopy = whole && s.isOtherCopy()
 		s.joining = s.joining || (s.otherCopy && !s.store.getRecord().Asked) // an open question stays for the missing files
-		err = s.walkDir(place{path: ".", local: ".", info: info, whole: whole})
+		err = s.walkDir(place{path: ".", local: ".", info: info, whole: whole, unsure: s.isLinkedIgnoreFileChanging()})
 		s.ahead.Wait()
 	}
 	if err != nil {
 		return err
 	}
+	s.storeLinks()
 	s.storeNamedDirs()
 	s.guard.detectRestoredBackup(s.rewrites, s.joining)
 	if err := s.forgetExcluded(); err != nil {

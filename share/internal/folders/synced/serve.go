@@ -130,7 +130,7 @@ func (x *exchange) answerRequest(c *messages.Conn, request messages.Message, par
 		}
 		answer.Reading = isEarly
 		answer.Partial = x.store.state.HasChoices()
-		answer.Excludes = x.store.record.HasOwnRules()
+		answer.Excludes = x.store.hasOwnRules()
 		return answer, x.store.state.NewsPartFor(request.IndexNews.Known, request.Digest, request.Got, partLen), nil
 	case request.Op == messages.OpHas && len(request.IDs) <= messages.AskedMax:
 		x.holdings.noteAsked()

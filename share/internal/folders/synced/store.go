@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/history"
@@ -21,6 +22,7 @@ import (
 type store struct {
 	site
 	history history.Log
+	links   atomic.Pointer[disk.KnownLinks] // see getLinks
 
 	// mu is the one lock of a folder. It guards the fields below, and those of board, exchange and holdings.
 	mu      sync.Mutex

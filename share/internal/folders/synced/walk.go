@@ -103,6 +103,10 @@ func (s *scan) readAhead(dir place, in *os.Root, next []string) {
 // stay in the index as they are. unusable is the reason why the entry can't be synced, if one is known already.
 func (s *scan) visitEntry(dir, at place, unusable error) error {
 	isDir := at.info != nil && at.info.IsDir()
+	if at.info != nil && osfile.IsLink(at.info) {
+		s.links = append(s.links, at.local)
+	}
+
 	excluded, err := s.rules.Excludes(at.local, isDir)
 	if isDir && s.recognizeNamedDir(dir, at) {
 		excluded = true

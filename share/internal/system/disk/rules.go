@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -22,10 +23,13 @@ type Rules struct {
 	Foreign func(dir string) ([]Filter, error)
 	// Names, if set, lists the directories.
 	Names *NameCache
+	// Links, if set, makes a pattern that goes through a link hold at the real place too.
+	Links *KnownLinks
 
 	walker   Walker
 	foldCase bool
 	dirs     map[string]dirRules
+	traced   tracedLists
 }
 
 // Filter reports whether a path from the root is excluded. The path is spelled as on the disk.
@@ -42,7 +46,7 @@ type dirRules struct {
 // NewRules returns the rules of root. The patterns in exclude apply in addition, as in Walker. The function problem is called
 // for invalid lines of ignore files.
 func NewRules(root *os.Root, sys System, exclude []Pattern, problem func(report.Problem)) *Rules {
-	r := &Rules{walker: Walker{Root: root, Problem: problem, excluded: newPatterns("", exclude, nil)}, foldCase: sys.FoldCase, dirs: map[string]dirRules{}}
+	r := &Rules{walker: Walker{Root: root, Problem: problem, Exclude: exclude, excluded: newPatterns("", exclude, nil)}, foldCase: sys.FoldCase, dirs: map[string]dirRules{}}
 	if r.foldCase {
 		r.walker.excluded = r.walker.excluded.ignoringCase()
 	}
@@ -55,11 +59,13 @@ func (r *Rules) SetRoot(root *os.Root) { r.walker.Root = root }
 // Excludes reports whether a path, or one of its parents, is excluded. It returns report.ErrIgnoreFile if that is unknown. An
 // ignore file is only excluded together with its directory.
 func (r *Rules) Excludes(local string, dir bool) (bool, error) {
+	r.beginTracing()
 	in := r.readDirRules(path.Dir(local))
+	in.excluded = in.excluded || r.isInLinkedExclusion(local)
 	if in.excluded || IsIgnoreFile(path.Base(local)) {
 		return in.excluded, nil
 	}
-	err := in.err
+	err := cmp.Or(in.err, r.traced.err)
 	if unknown, ok := errors.AsType[*UnknownRulesError](err); ok && unknown.needs(local, dir) {
 		err = nil
 	}
@@ -120,6 +126,10 @@ func (r *Rules) addOwnRules(rules *dirRules, dir string) error {
 	if err != nil {
 		return err
 	}
+	for file := ignored; file != nil && ignored != rules.ignored; file = file.beside {
+		r.trace(dir, file.list)
+	}
+
 	rules.ignored = ignored
 	if r.foldCase {
 		rules.ignored = ignored.ignoringCase()
@@ -153,6 +163,7 @@ func (r *Rules) listEntries(dir string) ([]string, error) {
 func (r *Rules) AfterRename(from, to string) *Rules {
 	after := *r
 	after.dirs = map[string]dirRules{}
+	after.forgetTraced()
 	after.walker.moved = renamedDir{from + "/", to + "/"}
 	return &after
 }

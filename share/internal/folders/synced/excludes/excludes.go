@@ -15,12 +15,17 @@ import (
 // ParsePatterns parses the patterns of one device. Those of the files that are never synced come last, so that no '!' undoes them.
 func ParsePatterns(exclude []string) ([]disk.Pattern, error) {
 	var list []disk.Pattern
-	for _, text := range slices.Concat(WithoutEmpty(exclude), neverSynced, []string{StignoreFile}) {
+	for _, text := range WithoutEmpty(exclude) {
 		found, err := disk.ReadPattern(text)
 		if err != nil {
 			return nil, err
 		}
 		list = append(list, found...)
+	}
+
+	for _, text := range slices.Concat(neverSynced, []string{StignoreFile}) {
+		p, _ := disk.ParsePattern(text) // they are valid
+		list = append(list, p.WithoutLinks())
 	}
 	return list, nil
 }
@@ -32,7 +37,7 @@ func WithoutEmpty(texts []string) []string {
 
 // FindExposedFile returns a path in dir that only the former patterns exclude, and that no new pattern with '!' names, or "". The user
 // may believe that new patterns are added to the former ones.
-func FindExposedFile(dir string, sys disk.System, former, now []string) (exposed string) {
+func FindExposedFile(dir string, sys disk.System, links *disk.KnownLinks, former, now []string) (exposed string) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return "" // a missing folder has no files
@@ -40,7 +45,9 @@ func FindExposedFile(dir string, sys disk.System, former, now []string) (exposed
 	defer root.Close()
 	newRules := func(texts []string) *disk.Rules {
 		patterns, _ := ParsePatterns(texts) // both lists were parsed before
-		return disk.NewRules(root, sys.On(root), patterns, func(report.Problem) {})
+		rules := disk.NewRules(root, sys.On(root), patterns, func(report.Problem) {})
+		rules.Links = links
+		return rules
 	}
 	replaced := newRules(now)
 	added := newRules(slices.Concat(former, now))

@@ -7,6 +7,9 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
+// ErrHasLinkOfRule is the problem of a directory that another device has removed. Only a person ends an ignore rule.
+var ErrHasLinkOfRule = report.WithKey(errors.New("an ignore rule goes through a link in it; exclude the files by their real path, then remove the link"), "entry.link_of_rule", nil)
+
 // ErrUnscanned is the problem of a file that the user has changed since the last scan.
 var ErrUnscanned = report.WithKey(errors.New("it was changed here, or something else is in its place; move that away if this lasts"), "entry.in_the_way", nil)
 
