@@ -9,15 +9,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/coord/internal/ask"
-	"github.com/p2pshare/p2pshare/coord/internal/invite"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/raftlog"
 	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
@@ -25,8 +22,6 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/osfile"
-	"github.com/p2pshare/p2pshare/node/retry"
-	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
 // MemberOptions are this peer's settings in a group.
@@ -171,27 +166,34 @@ func (g *Group) isSelfInState(n *raftnode.Node) bool {
 // Join returns when this peer has the group's state, and can answer later requests itself. In a large group,
 // Join returns after 5 seconds, although a part of the state is still missing.
 //
-// Do not retry after ErrToken or ErrExists.
-func (c *Coord) Join(ctx context.Context, t Token, name string, o MemberOptions) (_ *Group, err error) {
+// If a member has accepted a connection, and then none responds, Join tries again for five minutes. After ErrUnsure, the
+// same token still works for this peer. Do not retry after ErrToken or ErrExists.
+func (c *Coord) Join(ctx context.Context, t Token, name string, o MemberOptions) (*Group, error) {
+	return c.JoinWithNotes(ctx, t, name, o, func(peer.ID, string) {})
+}
+
+// JoinWithNotes is like Join, and calls waiting when it begins to wait for a member that does not respond. predicate is the
+// rest of a sentence that begins with the name of that member. It is for p2pshare itself, and may change.
+func (c *Coord) JoinWithNotes(ctx context.Context, t Token, name string, o MemberOptions, waiting func(member peer.ID, predicate string)) (_ *Group, err error) {
 	ctx, end, err := c.life.Use(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer end(&err)
-	c.membershipMu.Lock()
-	defer c.membershipMu.Unlock()
+
 	name = cmp.Or(name, t.Name)
-	if err := c.checkNewGroupName(name, t.Group); err != nil {
+	if err := cmp.Or(c.checkMayJoin(t, name), c.checkDiskSpace()); err != nil {
 		return nil, err
 	}
-	if g, err := c.groupByID(t.Group); err == nil && g.groupFile().WhyInactive() == nil && !errors.Is(g.stopError(), ErrUnreadable) {
-		return nil, fmt.Errorf("this device is in the group, as %q: %w", g.Name(), ErrExists)
-	}
-	if err := c.checkDiskSpace(); err != nil {
-		return nil, err
-	}
-	a, err := c.meetAndAskToJoin(ctx, t, c.withDefaults(o))
+	j := &joiner{Coord: c, token: t, options: c.withDefaults(o), waiting: waiting}
+	a, err := j.meetAndAskToJoin(ctx)
 	if err != nil {
+		return nil, err
+	}
+
+	c.membershipMu.Lock() // only now, so that a silent member does not block the commands for other groups
+	defer c.membershipMu.Unlock()
+	if err := c.checkMayJoin(t, name); err != nil {
 		return nil, err
 	}
 	f, err := groupFileForNewMember(t, a)
@@ -215,6 +217,16 @@ func (c *Coord) Join(ctx context.Context, t Token, name string, o MemberOptions)
 	}
 	g.awaitOwnMembership(ctx)
 	return g, nil
+}
+
+func (c *Coord) checkMayJoin(t Token, name string) error {
+	if err := c.checkNewGroupName(name, t.Group); err != nil {
+		return err
+	}
+	if g, err := c.groupByID(t.Group); err == nil && g.groupFile().WhyInactive() == nil && !errors.Is(g.stopError(), ErrUnreadable) {
+		return fmt.Errorf("this device is in the group, as %q: %w", g.Name(), ErrExists)
+	}
+	return nil
 }
 
 func (g *Group) awaitOwnMembership(ctx context.Context) {
@@ -284,97 +296,4 @@ func (c *Coord) deleteGroupData(ctx context.Context, id GroupID) error {
 	c.mu.Unlock()
 	// Delete group.json first, so that the directory is ignored if a crash leaves other files.
 	return errors.Join(os.Remove(filepath.Join(g.dir, record.FileName)), osfile.RemoveAll(g.dir), osfile.SyncDir(c.dir))
-}
-
-// askToJoin joins a group, or detects that this peer has already joined with the token.
-func (c *Coord) askToJoin(ctx context.Context, t Token, o MemberOptions) (wire.Answer, error) {
-	self := c.selfPeer()
-	a, err := c.joinWithRetries(ctx, t, o, t.Joiner(self))
-	// Only a learner may continue an earlier join. A voter that has lost its log must be removed from the
-	// group first.
-	joined := func(m Member) bool { return m.Peer == self && m.Vote == Learner }
-	if (err == nil && slices.ContainsFunc(a.Members, joined)) || (err != nil && !wire.IsFinal(err)) {
-		return a, err
-	}
-	// The answer was about an earlier attempt, and may be outdated. Ask again with a new client ID.
-	var id pinset.Client
-	rand.Read(id[:])
-	return c.joinWithRetries(ctx, t, o, id)
-}
-
-// joinWithRetries sends a join request until a member answers it. Like Client.sendWithRetries, it waits during
-// elections.
-func (c *Coord) joinWithRetries(ctx context.Context, t Token, o MemberOptions, id pinset.Client) (a wire.Answer, err error) {
-	r := wire.Request{Op: wire.OpJoin, Client: id, Seq: 1, Capacity: o.Capacity, Zone: o.Zone, NoStore: o.NoStore, Addrs: c.ownAddrs()}
-	election, cancel := context.WithTimeout(ctx, callWait)
-	defer cancel()
-	maybeDone := false // true if a member may have accepted the request
-	for range retry.Attempts(election, retry.Plan{Min: retryWait, Max: retryMax}) {
-		a, err = c.askEachToJoin(ctx, t, r, &maybeDone)
-		if !errors.Is(err, ErrNoLeader) {
-			break
-		}
-	}
-	if err == nil || errors.Is(err, ErrToken) || errors.Is(err, ErrExists) || errors.Is(err, ErrDenied) {
-		return a, err
-	}
-	if maybeDone {
-		err = wire.Unsure(err)
-	}
-	return wire.Answer{}, fmt.Errorf("join group %s: %w", t.Group.Short(), err)
-}
-
-// askEachToJoin asks each member of the invitation once, until one accepts or refuses the request. It sets maybeDone if
-// a member may have accepted it without confirming that.
-func (c *Coord) askEachToJoin(ctx context.Context, t Token, r wire.Request, maybeDone *bool) (wire.Answer, error) {
-	targets := slices.Clone(t.Members)
-	hops := 0
-	var errs []error
-	for len(targets) > 0 {
-		to := targets[0]
-		targets = targets[1:]
-		a, err := c.askMemberToJoin(ctx, t, to, r)
-		*maybeDone = *maybeDone || wire.MayBeDone(a, err)
-		if err == nil && a.Error == wire.WordNotLeader && hops < hopsMax {
-			if leader, bad := (record.KnownMember{Peer: a.Leader, Addrs: a.Addrs}).Info(); bad == nil {
-				hops++
-				targets = append([]peer.AddrInfo{leader}, targets...)
-				continue
-			}
-		}
-		err = cmp.Or(err, a.Err())
-		if err == nil && (a.Record == nil || record.IDOf(*a.Record) != t.Group) {
-			err = errors.New("the member's answer has not the group's founding record")
-		}
-		if err == nil {
-			return a, nil
-		}
-		if errors.Is(err, ErrToken) || errors.Is(err, ErrExists) || errors.Is(err, ErrDenied) {
-			return wire.Answer{}, err
-		}
-		errs = append(errs, sharereport.Errorf("%s: %w", to.ID, err))
-	}
-	return wire.Answer{}, errors.Join(errs...)
-}
-
-func (c *Coord) askMemberToJoin(ctx context.Context, t Token, to peer.AddrInfo, r wire.Request) (wire.Answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, callWait)
-	defer cancel()
-	s, a, err := wire.DialGroup(ctx, c.links.Node, to, wire.GroupProtocol, wire.Opening{Group: t.Group, Epoch: t.Epoch, Join: true})
-	if err != nil {
-		return wire.Answer{}, err
-	}
-	defer s.Reset()
-	rand.Read(r.Nonce[:])
-	statement := invite.JoinStatement(t.Group, a.Epoch, c.selfPeer(), pinset.Peer(to.ID.String()), r.Nonce, a.Nonce)
-	r.Token, r.Signature = new(t.PublicKey()), new(pinset.Signature(ed25519.Sign(t.Key(), statement)))
-	k := ask.NewConn(s, a.Nonce)
-	reading := make(chan struct{})
-	go func() { defer close(reading); k.Read() }()
-	defer func() { s.Reset(); <-reading }()
-	done, err := k.Ask(ctx, r)
-	if err != nil {
-		err = raftnode.HandedOnError{Err: err}
-	}
-	return done, err
 }

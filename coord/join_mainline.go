@@ -59,20 +59,21 @@ func (g *Group) keepHostingInvited(ctx context.Context, n *raftnode.Node) error 
 }
 
 // meetAndAskToJoin is like askToJoin, but asks again if it has reached nobody, and then meets the leader.
-func (c *Coord) meetAndAskToJoin(ctx context.Context, t Token, o MemberOptions) (wire.Answer, error) {
-	if !c.node.HasMainline() {
-		return c.askToJoin(ctx, t, o)
+func (j *joiner) meetAndAskToJoin(ctx context.Context) (wire.Answer, error) {
+	if !j.node.HasMainline() {
+		return j.askToJoin(ctx)
 	}
 	var meeting errgroup.Group
 	defer meeting.Wait()
 	search, cancel := context.WithTimeout(ctx, meetingWait)
 	defer cancel()
-	meeting.Go(func() error { return c.meetLeader(search, t) })
-	a, err := c.askToJoin(ctx, t, o)
-	if err == nil || wire.IsFinal(err) || meeting.Wait() != nil {
+	meeting.Go(func() error { return j.meetLeader(search, j.token) })
+	a, err := j.askToJoin(ctx)
+	hasWaited := j.awaited != "" && !j.hasAnswered
+	if err == nil || wire.IsFinal(err) || hasWaited || meeting.Wait() != nil {
 		return a, err
 	}
-	return c.askToJoin(ctx, t, o)
+	return j.askToJoin(ctx)
 }
 
 func (c *Coord) meetLeader(ctx context.Context, t Token) error {

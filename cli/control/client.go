@@ -200,6 +200,12 @@ func (c *Client) ChangeGroup(ctx context.Context, op string, req groups.GroupReq
 	return done, markUnsureIfInterrupted(ctx, err)
 }
 
+// JoinGroup is ChangeGroup for the operation join. It calls on(e) for the notes that come before the result.
+func (c *Client) JoinGroup(ctx context.Context, req groups.GroupRequest, on func(api.Event)) (*groups.GroupDone, error) {
+	done, err := api.Run[*groups.GroupDone](ctx, c.Client, http.MethodPost, groups.PathGroups+"/join", req, on, nil)
+	return done, markUnsureIfInterrupted(ctx, err)
+}
+
 // markUnsureIfInterrupted adds coord.ErrUnsure to the error of a request if the caller or the peer stopped before there
 // was an answer. The requested change may then have been made. Other errors are returned unchanged.
 func markUnsureIfInterrupted(ctx context.Context, err error) error {

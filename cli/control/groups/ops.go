@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/internal/groupsafety"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
@@ -44,7 +45,7 @@ type groupChange struct {
 
 // runGroupOp performs an operation on a group. op is a key of groupOps, or an operation that creates, joins,
 // follows, backs up or repairs a group.
-func (s *Server) runGroupOp(ctx context.Context, c *coord.Coord, op string, req GroupRequest) (*GroupDone, error) {
+func (s *Server) runGroupOp(ctx context.Context, c *coord.Coord, op string, req GroupRequest, out *api.Stream) (*GroupDone, error) {
 	grace := time.Duration(req.Grace * float64(time.Second))
 	if grace != 0 && (grace < coord.GraceMin || grace > coord.GraceMax) {
 		return nil, fault.Errorf(fault.Usage, "the grace time must be between %s and %d days", coord.GraceMin, int(coord.GraceMax.Hours()/24))
@@ -60,7 +61,9 @@ func (s *Server) runGroupOp(ctx context.Context, c *coord.Coord, op string, req 
 	case "create", "join":
 		enter := createGroup
 		if op == "join" {
-			enter = s.joinGroup
+			enter = func(ctx context.Context, c *coord.Coord, req GroupRequest, o coord.MemberOptions) (*GroupDone, error) {
+				return s.joinGroup(ctx, c, req, o, out)
+			}
 		}
 		o := coord.MemberOptions{Capacity: req.Capacity, Zone: req.Zone, NoStore: req.NoStore, Adopt: req.Adopt, Grace: grace}
 		done, err := enter(ctx, c, req, o)
@@ -95,12 +98,14 @@ func createGroup(ctx context.Context, c *coord.Coord, req GroupRequest, o coord.
 	return &GroupDone{Did: "created", Group: g.Name(), ID: g.ID().String(), RecoveryKey: hex.EncodeToString(ed25519.PrivateKey(recovery).Seed())}, nil
 }
 
-func (s *Server) joinGroup(ctx context.Context, c *coord.Coord, req GroupRequest, o coord.MemberOptions) (*GroupDone, error) {
+func (s *Server) joinGroup(ctx context.Context, c *coord.Coord, req GroupRequest, o coord.MemberOptions, out *api.Stream) (*GroupDone, error) {
 	t, err := coord.ParseToken(req.Token)
 	if err != nil {
 		return nil, fault.Errorf(fault.Usage, "%s", fault.OneLine(err.Error())).WithHint("p2pshare group invite prints one").OfKind("no_invitation")
 	}
-	g, err := c.Join(ctx, t, req.Group, o)
+	g, err := c.JoinWithNotes(ctx, t, req.Group, o, func(member peer.ID, predicate string) {
+		out.Note(s.nameOf(member) + " " + predicate)
+	})
 	if _, answered := errors.AsType[*coord.AnswerError](err); answered && errors.Is(err, coord.ErrExists) {
 		return nil, fault.Errorf(fault.Refused, "this device is a member of the group already, but its data of the group is not on this disk").WithKey("error.member_already", nil).
 			WithHint("ask an admin of the group to run p2pshare group remove %s, and then run this command again", s.cfg.Node.ID())
@@ -113,6 +118,18 @@ func (s *Server) joinGroup(ctx context.Context, c *coord.Coord, req GroupRequest
 		return nil, err
 	}
 	return &GroupDone{Did: "joined", Group: g.Name(), ID: g.ID().String()}, nil
+}
+
+// nameOf returns the name of a device for a note: its petname, the name that it gives itself, or its shortened ID.
+func (s *Server) nameOf(p peer.ID) string {
+	trust, _ := s.cfg.Library.Trust() // without it, there are no petnames
+	alias := s.cfg.Aliases.All()[p]
+	for _, n := range s.cfg.Node.Neighbors() {
+		if n.ID == p {
+			alias = n.Alias
+		}
+	}
+	return share.Escape(cmp.Or(string(trust.Petname(p)), alias, share.ShortPeer(p)))
 }
 
 // AddPeers adds the peers that the user has named to the link of a group. This helps if all members in the link have left the

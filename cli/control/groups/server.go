@@ -238,7 +238,7 @@ func (s *Server) changeGroup(r *http.Request, req GroupRequest, out *api.Stream)
 	if op == "leave" && req.Drain {
 		return s.drainAndLeave(r.Context(), c, req, out)
 	}
-	return s.runGroupOp(r.Context(), c, op, req)
+	return s.runGroupOp(r.Context(), c, op, req, out)
 }
 
 // groupsAgain is the interval between checks of groups that have a leader. Each check sends requests to all

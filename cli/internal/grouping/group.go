@@ -221,7 +221,13 @@ func enterGroup(con *console.Console, cmd *cobra.Command, op string, req groups.
 // "join".
 func runGroupOp(con *console.Console, cmd *cobra.Command, op string, req groups.GroupRequest) error {
 	return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
-		done, err := use.ChangeGroup(ctx, op, req)
+		var done *groups.GroupDone
+		var err error
+		if op == "join" {
+			done, err = use.JoinGroup(ctx, req, con.NewProgress().PrintEvent)
+		} else {
+			done, err = use.ChangeGroup(ctx, op, req)
+		}
 		if err != nil {
 			return markUnknownIfDaemonStopped(err, "p2pshare group status")
 		}
