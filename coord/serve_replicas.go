@@ -79,10 +79,11 @@ func (q replicaQuery) describeHolding(id content.ID) Holding {
 		isShared, isKnown := q.c.sharesInPlace(id)
 		x.Nothing = isKnown && !isShared
 	}
+	pin, pinned := q.state.Pin(id)
 	if q.replicator == nil {
+		x.AwaitsAttrs = x.Verified != 0 && pin.Kind == KindDir
 		return x
 	}
-	pin, pinned := q.state.Pin(id)
 	x.Volunteers = (!pinned && q.isBehind) || q.replicator.Volunteers(q.plan, id)
 	if x.Verified == 0 {
 		x.Problem = q.replicator.Problem(id)
@@ -93,7 +94,7 @@ func (q replicaQuery) describeHolding(id content.ID) Holding {
 		return x
 	}
 	x.KeepsFirst = true
-	x.AwaitsAttrs = pin.Kind == KindDir && (q.isBehind || q.replicator.AwaitsAttrs(pin))
+	x.AwaitsAttrs = pin.Kind == KindDir && (q.isBehind || q.replicator.LacksAttrs(pin))
 	if q.After == 0 { // the caller knows no pin
 		x.LastSource = q.replicator.LastSource(id)
 	}

@@ -92,7 +92,8 @@ type Holding struct {
 	Nothing bool `json:"nothing,omitempty"`
 	// DiskFull means that the disk has no space for the content. In this case, Problem is ProblemRoom.
 	DiskFull bool `json:"disk_full,omitempty"`
-	// AwaitsAttrs means that the member has a directory, and is about to download the times and modes of its files.
+	// AwaitsAttrs means that the member has a directory, but not yet the times, modes and links of its files. Release 0.5.0
+	// does not set it after a failed download.
 	AwaitsAttrs bool `json:"awaits_attrs,omitempty"`
 	// LastSource has the modes and times with which unpinned content was pinned.
 	LastSource *Source `json:"last_source,omitempty"`

@@ -25,8 +25,13 @@ func (job *Job) readHealth(ctx context.Context, cl Client, willWait bool) {
 	health, volunteers := pollExpectedHealth(ctx, cl, p)
 	job.setHealth(p, health, p.Lack != "" && cl.AnyMemberStoresNothing(ctx))
 	job.Holders = append(job.Holders, volunteers...)
-	if !willWait && job.Verified >= job.Wanted && !askIfAttrsAwaited(ctx, cl, p) {
-		job.checks.proved = requestProofs(ctx, cl, p)
+	if willWait || job.Verified < job.Wanted {
+		return
+	}
+
+	answers := askAboutAttrs(ctx, cl, p)
+	if findMemberWithoutAttrs(p, answers) == "" {
+		job.checks.proved = requestProofs(ctx, cl, p, answers)
 	}
 }
 

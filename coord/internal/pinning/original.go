@@ -81,8 +81,10 @@ func (job *Job) listFacts() Facts {
 	return f
 }
 
-// requestProofs asks the members to prove their replicas. After an error, no replica counts as proved.
-func requestProofs(ctx context.Context, cl Client, p report.Pin) *report.Proved {
+// requestProofs asks the members to prove their replicas, if these have their attributes. After an error, no replica counts as
+// proved.
+func requestProofs(ctx context.Context, cl Client, p report.Pin, answers map[report.Peer]report.Holding) *report.Proved {
+	p.Copies = listWholeCopies(p, answers)
 	proved, err := cl.Prove(ctx, p)
 	if err != nil {
 		return &report.Proved{}

@@ -177,5 +177,10 @@ func needsSource(ctx context.Context, cl Client, p report.Pin, path string) bool
 	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
 		return false
 	}
-	return !p.HasPlannedReplicas() || askIfAttrsAwaited(ctx, cl, p)
+	if !p.HasPlannedReplicas() {
+		return true
+	}
+
+	answers := askAboutAttrs(ctx, cl, p)
+	return findMemberWithoutAttrs(p, answers) != "" || len(listWholeCopies(p, answers)) == 0
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
 const (
@@ -84,7 +85,7 @@ func (pn *Pinner) renewAwaitedPin(ctx context.Context, job *Job, p report.Pin) e
 func (job *Job) takeStep(ctx context.Context, wait *Wait, r Round) (hasEnded bool, _ error) {
 	step := wait.Decide(r)
 	if step == Prove {
-		r.Proved = requestProofs(ctx, job.client, r.Pin)
+		r.Proved = requestProofs(ctx, job.client, r.Pin, r.Holdings)
 		step = wait.Decide(r)
 	}
 	if step == Continue {
@@ -100,6 +101,10 @@ func (job *Job) takeStep(ctx context.Context, wait *Wait, r Round) (hasEnded boo
 	case FailLost:
 		return true, Errorf(share.ErrNotFound, "the members have lost the copies of %s", share.Escape(string(job.order.Sealed.Head.Name))).
 			WithHint("run the same command again: it makes new ones")
+	case FailAttrs:
+		member := sharereport.MentionMember(string(findMemberWithoutAttrs(r.Pin, r.Holdings)))
+		return true, Errorf(share.ErrUnreachable, "pinned, but %s has not got the times, modes and links of the folder: keep your folder", member).
+			WithHint("that member keeps trying; run the same command again to wait for it")
 	case FailFew:
 		return true, wait.ExplainTooFew(r, job.Remedy)
 	}
@@ -144,8 +149,4 @@ func findSilentHolder(p report.Pin, answers map[report.Peer]report.Holding) repo
 		}
 	}
 	return ""
-}
-
-func askIfAttrsAwaited(ctx context.Context, cl Client, p report.Pin) bool {
-	return p.Kind == report.KindDir && AwaitsAttrs(p, cl.Holdings(ctx, []report.Pin{p})[p.ID])
 }

@@ -18,6 +18,9 @@ const mendWait = 20 * time.Second
 // roomWait is how long members may take to make room by deleting earlier versions.
 const roomWait = 20 * time.Second
 
+// attrsWait is how long a member that has a directory may take to get its attributes.
+const attrsWait = 5 * time.Minute
+
 // Wait decides when a request that waits for the replicas of a pin ends. Each request has its own.
 type Wait struct {
 	Copies    int // number of proved replicas to wait for; 0: as many as the pin asks for
@@ -28,6 +31,7 @@ type Wait struct {
 
 	stuckSince time.Time // zero: members can still create replicas
 	fullSince  time.Time // zero: some member that lacks its replica may have room for it
+	bareSince  time.Time // zero: no member lacks the attributes of its replica, or others are still copying
 }
 
 // Round is the state of a pin at one moment of a wait.
@@ -43,12 +47,13 @@ type Round struct {
 type Step string
 
 const (
-	Continue Step = "continue" // wait for the next round
-	Prove    Step = "prove"    // ask the members for proofs, and decide again with them
-	Finish   Step = "finish"   // succeed
-	Settle   Step = "settle"   // succeed with fewer replicas than wanted, because no other member can store one
-	FailLost Step = "lost"     // fail, because neither a member nor this peer has the content
-	FailFew  Step = "few"      // fail with the error of ExplainTooFew
+	Continue  Step = "continue" // wait for the next round
+	Prove     Step = "prove"    // ask the members for proofs, and decide again with them
+	Finish    Step = "finish"   // succeed
+	Settle    Step = "settle"   // succeed with fewer replicas than wanted, because no other member can store one
+	FailLost  Step = "lost"     // fail, because neither a member nor this peer has the content
+	FailFew   Step = "few"      // fail with the error of ExplainTooFew
+	FailAttrs Step = "attrs"    // fail, because a member does not get the attributes of a directory
 )
 
 // NewRound returns the round for the answers of the group.
@@ -62,8 +67,14 @@ func (w *Wait) NewRound(p report.Pin, holdings map[report.Peer]report.Holding, n
 // Decide returns the next step. It returns Prove only for a round without proofs.
 func (w *Wait) Decide(r Round) Step {
 	hasNoRoom := w.trackLackOfRoom(r)
-	isReady := w.hasEnoughVerified(r.Health) && !AwaitsAttrs(r.Pin, r.Holdings)
+	lacksAttrs := findMemberWithoutAttrs(r.Pin, r.Holdings) != ""
+	isAttrsWaitOver := w.trackLackOfAttrs(r, lacksAttrs)
+	isReady := w.hasEnoughVerified(r.Health)
 	switch {
+	case isAttrsWaitOver:
+		return FailAttrs
+	case lacksAttrs:
+		return Continue
 	case isReady && r.Proved == nil:
 		return Prove
 	case isReady && w.hasEnoughProved(r):
@@ -100,6 +111,16 @@ func (w *Wait) trackLackOfRoom(r Round) bool {
 	}
 	w.fullSince = cmp.Or(w.fullSince, r.At)
 	return r.At.Sub(w.fullSince) >= roomWait && r.Health.Health != report.HealthCopying
+}
+
+// trackLackOfAttrs reports whether attributes have been missing for attrsWait, while no member was copying files.
+func (w *Wait) trackLackOfAttrs(r Round, lacksAttrs bool) bool {
+	if !lacksAttrs || r.Health.Health == report.HealthCopying {
+		w.bareSince = time.Time{}
+		return false
+	}
+	w.bareSince = cmp.Or(w.bareSince, r.At)
+	return r.At.Sub(w.bareSince) >= attrsWait
 }
 
 func (w *Wait) hasEnoughVerified(h report.PinHealth) bool {
@@ -180,9 +201,4 @@ func (w *Wait) ExplainTooFew(r Round, remedy string) error {
 // areHoldersComplete reports whether each planned member has a verified replica of p.
 func areHoldersComplete(p report.Pin) bool {
 	return !slices.ContainsFunc(p.Holders, func(x report.Peer) bool { return !slices.Contains(p.Copies, x) })
-}
-
-// AwaitsAttrs reports whether a member that keeps a directory has it, but not yet the times and modes of its files.
-func AwaitsAttrs(p report.Pin, answers map[report.Peer]report.Holding) bool {
-	return slices.ContainsFunc(slices.Concat(p.Holders, replica.ListVolunteers(p, answers)), func(x report.Peer) bool { return answers[x].AwaitsAttrs })
 }

@@ -13,7 +13,8 @@ import (
 )
 
 // The pin of a directory names the lists with the times and modes of its files. They can change while the content stays the
-// same, so they are downloaded after the replica, and again when needed. A replica counts without them.
+// same, so they are downloaded after the replica, and again when needed. The group counts a replica without them,
+// but the advice to delete the original does not.
 
 // attrsStore is a Store that also keeps such lists.
 type attrsStore interface {
@@ -26,31 +27,30 @@ type knownAttrs struct {
 	stored map[content.ID][]content.ID // guarded by mu: the lists that the replica of each directory has
 }
 
-// findMissingAttrs updates r.attrs at the beginning of a step, and returns the planned replicas that lack a list.
+// findMissingAttrs updates r.attrs at the beginning of a step, and returns the pinned replicas that lack a list.
 func (r *Replicator) findMissingAttrs(state *pinset.State, have map[content.ID]share.Held, d storeDiff) (missing []content.ID) {
-	for id, x := range have {
-		if x.Kind != share.KindDir || x.Damaged || !d.planned[id] {
+	for _, ref := range d.useful {
+		if x := have[ref.id]; x.Kind != share.KindDir || x.Damaged {
 			continue
 		}
-		if pin, _ := state.Pin(id); r.lacksAttrs(pin) {
-			missing = append(missing, id)
+		if pin, _ := state.Pin(ref.id); r.LacksAttrs(pin) {
+			missing = append(missing, ref.id)
 		}
 	}
 	r.attrs.mu.Lock()
 	defer r.attrs.mu.Unlock()
-	maps.DeleteFunc(r.attrs.stored, func(id content.ID, _ []content.ID) bool { return !d.planned[id] || have[id].Damaged })
+	maps.DeleteFunc(r.attrs.stored, func(id content.ID, _ []content.ID) bool {
+		x, isHere := have[id]
+		return x.Damaged || (!isHere && !d.planned[id])
+	})
 	return missing
 }
 
-func (r *Replicator) lacksAttrs(pin pinset.Pin) bool {
+// LacksAttrs reports whether a list of a pin is missing. Its download is repeated until it succeeds.
+func (r *Replicator) LacksAttrs(pin pinset.Pin) bool {
 	r.attrs.mu.Lock()
 	defer r.attrs.mu.Unlock()
 	return pin.Kind == pinset.KindDir && !slices.Equal(r.attrs.stored[pin.ID], pin.Source.AttrsIDs())
-}
-
-// AwaitsAttrs reports whether a list of a pin is missing, and its download has not failed yet.
-func (r *Replicator) AwaitsAttrs(pin pinset.Pin) bool {
-	return r.lacksAttrs(pin) && r.Problem(pin.ID) == ""
 }
 
 // chooseAttrsOverdraft returns by how many bytes such a list may exceed a quota. Without that, a directory that just fits would

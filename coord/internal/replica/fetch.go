@@ -25,7 +25,7 @@ func (r *Replicator) startFetches(ctx context.Context) {
 	for len(r.queue) > 0 && ctx.Err() == nil {
 		id := r.queue[0]
 		pin, pinned := r.State.Pin(id)
-		isComplete := r.Copies.Has(id) && !r.lacksAttrs(pin)
+		isComplete := r.Copies.Has(id) && !r.LacksAttrs(pin)
 		if !pinned || r.active[id] != nil || isComplete {
 			r.queue = r.queue[1:]
 			continue

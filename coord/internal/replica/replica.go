@@ -268,7 +268,8 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 	have := r.Copies.Snapshot()
 	d := compareWithStore(state, plan, r.Self, have)
 	r.addVolunteered(&d, plan)
-	incomplete := slices.Concat(d.missing, r.findMissingAttrs(state, have, d))
+	withoutAttrs := r.findMissingAttrs(state, have, d)
+	incomplete := slices.Concat(d.missing, withoutAttrs)
 	took = time.Since(now)
 
 	isStateNew := r.State == nil || r.State.Index() != state.Index()
@@ -281,7 +282,7 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 		r.forgetOutdatedDeletions()
 	}
 	r.recordPurposes(d.listWanted(state)) // do this before the download, because a replica without a recorded group is never deleted after it is unpinned
-	r.cancelUnplannedDownloads(d)
+	r.cancelUnplannedDownloads(d, withoutAttrs)
 
 	for _, id := range r.Copies.Partials() {
 		if !d.planned[id] {
@@ -307,13 +308,14 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 	return settled, took
 }
 
-func (r *Replicator) cancelUnplannedDownloads(d storeDiff) {
+func (r *Replicator) cancelUnplannedDownloads(d storeDiff, withoutAttrs []content.ID) {
+	isUnwanted := func(id content.ID) bool { return !d.planned[id] && !slices.Contains(withoutAttrs, id) }
 	for id, cancel := range r.active {
-		if !d.planned[id] {
+		if isUnwanted(id) {
 			cancel()
 		}
 	}
-	maps.DeleteFunc(r.retries.tries, func(id content.ID, _ retryState) bool { return !d.planned[id] })
+	maps.DeleteFunc(r.retries.tries, func(id content.ID, _ retryState) bool { return isUnwanted(id) })
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
