@@ -133,7 +133,15 @@ func (job *Job) findPermanence(ctx context.Context) Permanence {
 		}
 	}
 
+	if job.judgeHolders(job.checks.holdings) == StaysAsFirst { // they need not answer twice
+		return StaysAsFirst
+	}
 	answers := job.client.Holdings(ctx, []report.Pin{{ID: job.ID, Index: job.Index, Holders: job.checks.copies}})[job.ID]
+	return job.judgeHolders(answers)
+}
+
+// judgeHolders decides from the answers of the members whether another device keeps the version of the job as a first one.
+func (job *Job) judgeHolders(answers map[report.Peer]report.Holding) Permanence {
 	found := Unconfirmed
 	for member, x := range answers {
 		switch {
