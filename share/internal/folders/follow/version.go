@@ -244,6 +244,8 @@ func (k *followKind) SaveDir(ctx context.Context, c resolve.Candidate, list *lis
 	}
 	if attrs != nil {
 		defer attrs.Discard()
+	} else if !findAttrs(c).IsZero() { // the next update tries again; without them, private files would become readable
+		return fmt.Errorf("the times, modes and links of its files could not be downloaded: %w", report.ErrUnreachable)
 	}
 	if isFirstUpdate(f) || f.Refetch {
 		narrowIfEmpty(k.root, attrs.DirMode(""))
