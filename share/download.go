@@ -45,9 +45,8 @@ func (p *Peer) downloadByCode(ctx context.Context, code names.CodeLink, o GetOpt
 	if err != nil {
 		return Got{}, err
 	}
-	search, cancel := context.WithTimeout(ctx, senderWaitMax)
-	defer cancel()
-	offer, err := p.ReceiveCode(search, code.Code, ReceiveOptions{Peers: slices.Concat(code.Peers, o.Peers), Progress: o.Progress})
+	search := ReceiveOptions{Peers: slices.Concat(code.Peers, o.Peers), Progress: o.Progress, SearchMax: senderWaitMax, Note: o.Note}
+	offer, err := p.ReceiveCode(ctx, code.Code, search)
 	if err != nil {
 		return Got{}, err
 	}

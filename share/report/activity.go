@@ -83,7 +83,7 @@ type ActivityOutcome string
 
 const (
 	OutcomeDone        ActivityOutcome = "done"        // everything was saved here, or the receiver has confirmed that it has everything
-	OutcomeUnconfirmed ActivityOutcome = "unconfirmed" // an upload whose receiver has not reported what has arrived
+	OutcomeUnconfirmed ActivityOutcome = "unconfirmed" // an upload or an offer whose receiver has not reported what has arrived
 	OutcomePartial     ActivityOutcome = "partial"     // some files are missing, or the receiver of an upload has only a part
 	OutcomeFailed      ActivityOutcome = "failed"
 	OutcomeStopped     ActivityOutcome = "stopped" // paused or cancelled, or this peer has stopped

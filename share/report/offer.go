@@ -109,9 +109,14 @@ type OfferTaker struct {
 	Browsing bool      `json:"browsing,omitempty"` // true: the receiver waits because its user looks at the files, not because a download has stopped
 	// true: the receiver waits although it had accepted the offer, because its download has stopped
 	Stopped bool `json:"stopped,omitempty"`
+	// true: the receiver is gone without a report, so it is unknown what has arrived. Unless Stopped is set, it was sent everything
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
 	// true: the receiver had accepted the offer before it declined
 	Cancelled bool `json:"cancelled,omitempty"`
 }
+
+// MayHaveAll reports whether the receiver was sent everything, and is gone without a report.
+func (t OfferTaker) MayHaveAll() bool { return t.Unconfirmed && !t.Stopped }
 
 // UnmarshalJSON accepts the empty peer ID of a browser, which peer.ID refuses.
 func (t *OfferTaker) UnmarshalJSON(data []byte) (err error) {

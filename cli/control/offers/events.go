@@ -226,6 +226,11 @@ func offerResult(o share.Offer) (*Sent, error) {
 	if got > 0 {
 		some = fmt.Sprintf("; %d had got it", got)
 	}
+	for _, t := range o.Takers {
+		if t.MayHaveAll() {
+			some += "; it is unknown whether " + receiverDisplayName(t) + " has got it"
+		}
+	}
 	switch o.State {
 	case share.OfferDelivered, share.OfferLeft:
 		return &Sent{ID: o.ID, Receivers: got, Holder: o.Holder, Seconds: api.Seconds(time.Since(o.Made))}, nil
@@ -315,9 +320,15 @@ func receiverDisplayName(t share.OfferTaker) string {
 	return fault.OneLine(t.Alias)
 }
 
-// stoppedDownloadNote reports that a receiver has stopped its download, and until when the download can be resumed. d
-// is nil if the receiver has received nothing.
+// stoppedDownloadNote reports that a receiver has stopped its download or is gone, and until when the download can be resumed.
+// d is nil if the receiver has received nothing.
 func stoppedDownloadNote(o share.Offer, t share.OfferTaker, d *delivery) *api.Note {
+	name := receiverDisplayName(t)
+	until := Clock(o.Expires, time.Now())
+	if t.MayHaveAll() {
+		return &api.Note{Message: fmt.Sprintf("everything was sent, but it is unknown whether it has arrived: %s has not confirmed it, and can repeat the download until %s", name, until)}
+	}
+
 	at := ""
 	if size := o.Size - o.LinkedSize; d != nil && size > 0 {
 		at = fmt.Sprintf(" at %d %%", 100*min(d.earlier+d.upload, size)/size)
@@ -326,7 +337,10 @@ func stoppedDownloadNote(o share.Offer, t share.OfferTaker, d *delivery) *api.No
 	if o.Code != "" {
 		how = "the same code still works"
 	}
-	return &api.Note{Message: fmt.Sprintf("%s stopped%s: %s until %s", receiverDisplayName(t), at, how, Clock(o.Expires, time.Now()))}
+	if t.Unconfirmed {
+		return &api.Note{Message: fmt.Sprintf("the connection to %s ended%s, and it is unknown what has arrived: %s until %s", name, at, how, until)}
+	}
+	return &api.Note{Message: fmt.Sprintf("%s stopped%s: %s until %s", name, at, how, until)}
 }
 
 // Clock formats a time for users, in the local time zone. It omits today's date.

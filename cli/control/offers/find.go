@@ -29,10 +29,10 @@ const briefCheckCodeHint = "check the whole code, and that the sender still wait
 // Find finds the peer that has made a code, and proves to it that this peer knows the code. The result is an
 // offer or, with o.Send, a request for files.
 func (s *Server) Find(ctx context.Context, code share.Code, o share.ReceiveOptions, note func(string)) (offer share.Offer, err error) {
+	o.Note = note
 	err = s.Search(ctx, code, note, func(wait time.Duration) (err error) {
-		attempt, cancel := context.WithTimeout(ctx, wait)
-		defer cancel()
-		offer, err = s.cfg.Library.ReceiveCode(attempt, code, o)
+		o.SearchMax = wait
+		offer, err = s.cfg.Library.ReceiveCode(ctx, code, o)
 		return err
 	})
 	return offer, err

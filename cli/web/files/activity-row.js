@@ -145,6 +145,7 @@ export function describeResult(row) {
   const who = row.others ? t.andMore(nameOtherSide(row), row.others) : nameOtherSide(row)
   if (row.action === 'upload' && row.outcome === 'done') return t.reportsAll(who)
   if (row.from_others) return t.reportsFromOthers(who, size(row.from_others))
+  if (row.outcome === 'unconfirmed' && row.action === 'send') return t.arrivalUnknown(who)
   if (row.outcome === 'unconfirmed' && row.items?.[0].kind === 'dir') return t.filesUploadedTo(who) // perhaps one file many times
   if (row.action === 'upload') return (row.outcome === 'partial' ? t.partlyUploadedTo : t.uploadedTo)(who)
   const part = describePart(row)

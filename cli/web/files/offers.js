@@ -140,7 +140,7 @@ function makeRow(o) {
       const [status, ...details] = [...states, ...listTerms(o, lasts)]
       setText(state, status)
       setText(terms, details.join('\n'))
-      state.className = o.state === 'locked' || o.problem || listParts(o).length ? 'warn' : o.state === 'delivered' ? 'good' : ''
+      state.className = o.state === 'locked' || o.problem || listParts(o).length || describeUnknownEnds(o) ? 'warn' : o.state === 'delivered' ? 'good' : ''
       cancel.hidden = !lasts
       cross.hidden = lasts
       lifter.update(o)
@@ -161,6 +161,7 @@ function listOpenStates(o, taking) {
   const browsing = (o.takers ?? []).filter(taker => taker.browsing && !taker.picked)
   return [
     o.problem && visible(saidIn(o, 'problem')),
+    describeUnknownEnds(o),
     ...listParts(o),
     o.later_files && t.laterFiles(o.later_files),
     taking.length && t.downloading(nameTakers(taking), taking.length),
@@ -173,9 +174,15 @@ function listOpenStates(o, taking) {
 
 /** @type {(o: any) => string[]} listEndStates is like listOpenStates, for an offer that has ended or was left elsewhere. */
 function listEndStates(o) {
-  const results = [...listParts(o), describeDeliveries(o), o.state === 'left' && ends.left].filter(Boolean)
+  const results = [describeUnknownEnds(o), ...listParts(o), describeDeliveries(o), o.state === 'left' && ends.left].filter(Boolean)
   const isCancelled = o.state === 'declined' && o.takers?.some(taker => taker.cancelled)
   return results.length ? results : [isCancelled ? ends.ended : ends[o.state]]
+}
+
+/** @type {(o: any) => string} describeUnknownEnds names the receivers that are gone without a report. */
+function describeUnknownEnds(o) {
+  const gone = (o.takers ?? []).filter(taker => taker.unconfirmed && (isOpen(o) || !taker.stopped))
+  return gone.length ? t.arrivalUnknown(nameTakers(gone)) : ''
 }
 
 /** @type {(o: any) => string} */
@@ -187,7 +194,7 @@ function describeDeliveries(o) {
 /** @type {(o: any, taking: object[]) => string} */
 function describeWait(o, taking) {
   if (o.sealed && o.items?.length) return t.leaving
-  if (o.to && taking.length) return ''
+  if (o.to && (taking.length || o.takers?.[0]?.unconfirmed)) return ''
   if (o.to) return o.takers?.[0]?.stopped ? t.stoppedThere : t.mustAccept
   if (hasNoLimit(o)) return ''
   const isLastGuestLooking = o.left === 1 && o.takers?.some(taker => taker.browsing)

@@ -27,11 +27,14 @@ type ReceiveOptions struct {
 	Send     bool
 	Progress func(report.Progress)
 	Missed   func(*node.NoRouteError)
+
+	SearchMax time.Duration
+	Note      func(string)
 }
 
 // ReceiveCode returns the offer, or with o.Send the request for files, that belongs to a code; see share.Library.ReceiveCode.
 func (of *Office) ReceiveCode(ctx context.Context, code names.Code, o ReceiveOptions) (report.Offer, error) {
-	found, err := of.Desk.FindWithProgress(ctx, code, offer.FindOptions{Peers: o.Peers, Progress: o.Progress, Missed: o.Missed})
+	found, err := of.Desk.FindWithProgress(ctx, code, offer.FindOptions{Peers: o.Peers, Progress: o.Progress, Missed: o.Missed, SearchMax: o.SearchMax, Note: o.Note})
 	switch {
 	case err != nil:
 		return found, err

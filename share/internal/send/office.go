@@ -78,6 +78,7 @@ func Open(c Config) (*Office, error) {
 		MayLeave: of.mayLeaveFiles,
 		Blocked:  of.isBlocked,
 		Giving:   of.UploadsTo,
+		NameOf:   of.nameOf,
 
 		Items:     of.renewItems,
 		Unchanged: of.describeItemsIfUnchanged,
@@ -98,6 +99,16 @@ func Open(c Config) (*Office, error) {
 func (of *Office) Run(ctx context.Context) error {
 	of.RemoveFilesOfEndedOffers()
 	return of.Desk.Run(ctx)
+}
+
+// nameOf returns the name of a peer for messages, with the name that it gives itself on the local network.
+func (of *Office) nameOf(p peer.ID) string {
+	for _, n := range of.Node.Neighbors() {
+		if n.ID == p {
+			return of.Book.DisplayName(p, n.Alias)
+		}
+	}
+	return of.Book.DisplayName(p, "")
 }
 
 func (of *Office) isContact(p peer.ID) bool { return of.Book.Petname(p) != "" }

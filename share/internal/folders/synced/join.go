@@ -28,8 +28,8 @@ import (
 )
 
 const (
-	// joinTries is how often a new device asks to be added. Its code stays valid for it.
-	joinTries = 3
+	// joinTries is how often a new device asks an inviter that answers with a failure. The pauses add up to three seconds.
+	joinTries = 7
 	// dirBytesMax is the length of a folder's path. The time for checking a path grows with the square of its length.
 	dirBytesMax = 4096
 )
@@ -182,7 +182,7 @@ func (x *exchange) isRemoved() bool {
 // Join accepts an invitation whose code this peer has proved, and returns the path of the folder. If dir is empty, it is a new
 // directory in parent. A device that has the folder already, for example because it was removed, keeps its path, unless the
 // folder is no longer there. If only has paths, the device downloads nothing else.
-func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, exclude []string, only map[names.Path]bool) (_ string, err error) {
+func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, exclude []string, only map[names.Path]bool, outage retry.Outage) (_ string, err error) {
 	s.editing.Lock()
 	defer s.editing.Unlock()
 	known := members.Set{FolderID: o.Sync.ID}
@@ -222,9 +222,14 @@ func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, e
 			}
 		}()
 	}
-	for range retry.Attempts(ctx, retry.Plan{Min: time.Second, Tries: joinTries}) {
-		known, err = s.askToJoin(ctx, o, dir, known)
-		if err == nil || errors.Is(err, report.ErrRefused) {
+	for attempt := range outage.Attempts(ctx) { // the inviter has just answered, and its code stays valid for this device
+		var ending node.Ending
+		ending, err = s.Node.WatchExchange(o.From, func() (err error) {
+			known, err = s.askToJoin(ctx, o, dir, known)
+			return err
+		})
+		isAnswerFinal := ending == node.Answered && attempt.Number >= joinTries
+		if err == nil || errors.Is(err, report.ErrRefused) || isAnswerFinal {
 			break
 		}
 	}

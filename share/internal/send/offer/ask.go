@@ -2,6 +2,7 @@ package offer
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,7 +15,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/multiformats/go-multistream"
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
@@ -28,9 +28,9 @@ const (
 	// openTries is how often a request is tried. Two peers that dial each other at the same time, or through two
 	// routers, can lose a connection that they have just opened.
 	openTries = 3
-	// arrivedTries is how often ReportArrival tries to reach the sender. The sender waits for the message, and may
-	// just be changing networks.
-	arrivedTries = 4
+	// arrivalMax is how long ReportArrival tries to reach the sender. It is shorter than other waits for a silent peer, because
+	// this peer has everything, and the sender may have exited after an answer that was lost.
+	arrivalMax = time.Minute
 )
 
 // askPeer sends a request to p, and returns the first line of the answer.
@@ -128,18 +128,31 @@ func (d *Desk) notifyPeer(ctx context.Context, p peer.ID, m message) (reached bo
 	return err == nil || errors.Is(err, errRefused)
 }
 
-// ReportArrival reports to the sender that this peer has finished its download, with the outcome in o.Tally.
-func (d *Desk) ReportArrival(ctx context.Context, o report.Offer) {
+// ReportArrival reports to the sender that this peer has finished its download, with the outcome in o.Tally. The result is
+// false if the sender has not answered. waiting is called if that takes more than a moment.
+func (d *Desk) ReportArrival(ctx context.Context, o report.Offer, waiting func()) (isConfirmed bool) {
 	arrival := d.newStateReport(o.ID, report.OfferDelivered)
 	arrival.Tally = discloseTally(o, o.Tally)
 	d.mu.Lock()
 	arrival.Picked = d.store.findInInbox(o.ID, o.From).describePick()
 	d.mu.Unlock()
-	for range retry.Attempts(ctx, retry.Plan{Min: askPause, Tries: arrivedTries}) {
+
+	outage := NewOutage(ctx, func(string) { waiting() })
+	end := time.Now().Add(arrivalMax)
+	if !outage.Until.IsZero() && outage.Until.Before(end) { // the timeout must not end a command that has everything
+		end = outage.Until.Add(-tellMax)
+	}
+	outage.Until = end
+
+	for range outage.Attempts(ctx) {
 		if d.notifyPeer(ctx, o.From, arrival) {
-			return
+			return true
+		}
+		if d.cfg.Blocked(o.From) {
+			break
 		}
 	}
+	return false
 }
 
 // listedMax is how long the items in the description of an offer are used. Later, the sender may have edited
@@ -156,37 +169,66 @@ func ListedItems(o report.Offer) []report.OfferItem {
 }
 
 // RequestItems requests the complete list of items from the sender of an offer. If the sender still hashes the files,
-// RequestItems waits, and calls hashed with the number of bytes so far.
-func (d *Desk) RequestItems(ctx context.Context, o report.Offer, hashed func(bytes int64)) ([]report.OfferItem, error) {
+// RequestItems waits, and calls hashed with the number of bytes so far. It also waits for a sender that was just here, and
+// does not respond; see retry.Outage for waiting.
+func (d *Desk) RequestItems(ctx context.Context, o report.Offer, hashed func(bytes int64), waiting func(predicate string)) (items []report.OfferItem, err error) {
 	if o.Count == 0 { // the offer is only a text, which has already arrived
-		_, err := d.askPeer(ctx, o.From, d.newStateReport(o.ID, report.OfferDelivered))
-		return nil, err
+		return nil, nil
 	}
-	var answered, told time.Time // time of the last answer, and when hashed was last called
-	last := int64(-1)
-	moved := time.Time{}
-	for {
-		items, err := d.requestItems(ctx, o, opTake, func(bytes int64) error {
-			answered = time.Now()
-			if bytes != last {
-				last = bytes
-				moved = answered
+
+	h := hashingWatch{report: hashed, bytes: -1}
+	wasHere := time.Since(o.Made) < listedMax
+	for mustAsk := true; mustAsk && ctx.Err() == nil; { // each progress renews the patience
+		mustAsk = false
+		before := h.moved
+		for range NewOutage(ctx, waiting).Attempts(ctx) {
+			var ending node.Ending
+			ending, err = d.cfg.Node.WatchExchange(o.From, func() (err error) {
+				items, err = d.requestItems(ctx, o, opTake, h.record)
+				return err
+			})
+
+			wasHere = wasHere || ending == node.Interrupted
+			if ending == node.Answered || !wasHere || isFinal(err) {
+				return items, err
 			}
-			if answered.Sub(moved) >= itemsWait {
-				return errStuck
+			if h.moved != before {
+				mustAsk = true
+				break
 			}
-			if answered.Sub(told) >= hashedEvery/2 {
-				told = answered
-				hashed(bytes)
-			}
-			return nil
-		})
-		final := errors.Is(err, errRefused) || errors.Is(err, ErrEnded) || errors.Is(err, report.ErrCorrupt) || errors.Is(err, errStuck)
-		if err == nil || final || answered.IsZero() || time.Since(answered) >= lostMax || chans.Await(ctx, time.After(watchAgain)) != nil {
-			return items, err
 		}
-		d.cfg.Log.Debug("a stream ended while the sender hashed the files", "peer", o.From, "err", err)
 	}
+	return nil, cmp.Or(ctx.Err(), errors.Join(report.ErrUnreachable, err))
+}
+
+// isFinal reports whether a request for the items must not be repeated after err.
+func isFinal(err error) bool {
+	finals := []error{errRefused, ErrEnded, errStuck, report.ErrCorrupt, report.ErrBlocked}
+	return slices.ContainsFunc(finals, func(final error) bool { return errors.Is(err, final) })
+}
+
+// hashingWatch follows how much of its files a sender has hashed.
+type hashingWatch struct {
+	report      func(bytes int64)
+	bytes       int64
+	moved, told time.Time // when bytes last changed, and when report was last called
+}
+
+func (h *hashingWatch) record(bytes int64) error {
+	now := time.Now()
+	if bytes != h.bytes {
+		h.bytes = bytes
+		h.moved = now
+	}
+	if now.Sub(h.moved) >= itemsWait {
+		return errStuck
+	}
+
+	if now.Sub(h.told) >= hashedEvery/2 {
+		h.told = now
+		h.report(bytes)
+	}
+	return nil
 }
 
 func (d *Desk) requestItems(ctx context.Context, o report.Offer, op string, hashed func(bytes int64) error) ([]report.OfferItem, error) {
@@ -230,9 +272,6 @@ func (d *Desk) requestItems(ctx context.Context, o report.Offer, op string, hash
 		items = append(items, *m.Item)
 	}
 }
-
-// lostMax is how long a receiver tries to reach a sender that has disappeared while it hashed the files.
-const lostMax = 5 * time.Minute
 
 var errStuck = errors.New("the sender has stopped reading its files")
 

@@ -174,7 +174,7 @@ func (s *sentOffer) checkAdmission(p peer.ID, byToken bool) error {
 		return errCodeUsed
 	case s.hasAdmitted(p), s.hasFreeSlot(), s.findPausingGuest() != "", s.findIdleReceiver() >= 0:
 		return nil
-	case (s.hasUnfinishedReceiver() || s.countGuests() > 0) && !s.hasExpired():
+	case (slices.ContainsFunc(s.Takers, mayReleaseSlot) || s.countGuests() > 0) && !s.hasExpired():
 		return ErrCodeBusy
 	}
 	return errCodeUsed

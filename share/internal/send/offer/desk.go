@@ -24,6 +24,8 @@ type Config struct {
 	Policy report.InboxPolicy
 	// Friend reports whether a peer has a petname, and Blocked whether it is blocked.
 	Friend, Blocked func(peer.ID) bool
+	// NameOf returns the name of a peer for messages.
+	NameOf func(peer.ID) string
 	// Items returns the files and directories that exist at the paths of an offer now, without entries that are new.
 	Items func(ctx context.Context, offerID string, paths []string) ([]report.OfferItem, error)
 	// Unchanged returns the files at the given paths with their IDs. It returns nil if there are directories, or

@@ -12,6 +12,8 @@
 //	deposit.go, custody.go     a sealed offer at its sender, and at the third peer where it waits for its receivers
 //	serve.go, hash.go          the sender answers its receivers, also before the files are hashed
 //	find.go, ask.go, watch.go  the receiver finds the sender of a code, requests the items, and watches the offer
+//	silent.go                  how long that search waits for a peer that does not respond
+//	unconfirmed.go             what the sender knows about a receiver that is gone without a report
 //	reunion.go                 the peer that has typed a code meets its maker again after a loss
 //	prove.go, lines.go         the lines of the two protocols
 //

@@ -53,8 +53,12 @@ const (
 	rollCallMax = 3 * time.Second
 )
 
-// SearchNews has the functions that Find calls while it searches. Each may be nil.
+// SearchNews has the functions that Find calls while it searches, each of which may be nil, and the limit of the search.
 type SearchNews struct {
+	Limit time.Duration // see share.ReceiveOptions.SearchMax
+	// Waiting means that the search continues beyond Limit for a peer; see retry.Outage.
+	Waiting func(p peer.ID, predicate string)
+
 	Searching func() // the local network has not answered immediately
 	// Missed means that the sender was found and could not be connected, and that the search continues. Calls may overlap.
 	Missed func(*node.NoRouteError)
@@ -75,6 +79,7 @@ type codeSearch struct {
 	proved   limit.Counter[bool] // number of peers to which the code was proved, with its number and with a token
 	refused  error               // the most informative refusal so far
 	dialErrs map[peer.ID]error   // the result of the last dial to each peer
+	debts    map[peer.ID]debt    // see silent.go
 	noRoute  *node.NoRouteError  // why a sender in the Mainline DHT could not be connected
 	found    *report.Offer
 	done     context.CancelFunc
@@ -84,9 +89,11 @@ type codeSearch struct {
 
 // FindOptions are the options of FindWithProgress; see share.ReceiveOptions.
 type FindOptions struct {
-	Peers    []peer.AddrInfo
-	Progress func(report.Progress)
-	Missed   func(*node.NoRouteError)
+	Peers     []peer.AddrInfo
+	Progress  func(report.Progress)
+	Missed    func(*node.NoRouteError)
+	SearchMax time.Duration
+	Note      func(string)
 }
 
 // FindWithProgress is like Find, and reports the phases of the search.
@@ -97,19 +104,25 @@ func (d *Desk) FindWithProgress(ctx context.Context, code names.Code, o FindOpti
 		}
 	}
 
+	news := SearchNews{Limit: o.SearchMax, Searching: func() { enter(report.PhaseDHT) }, Missed: o.Missed}
+	if o.Note != nil {
+		news.Waiting = func(p peer.ID, predicate string) { o.Note(d.cfg.NameOf(p) + " " + predicate) }
+	}
+
 	enter(report.PhaseLAN)
-	return d.Find(ctx, code, o.Peers, SearchNews{Searching: func() { enter(report.PhaseDHT) }, Missed: o.Missed})
+	return d.Find(ctx, code, o.Peers, news)
 }
 
 // Find finds the peer that has an offer with the number of this code, proves to it that this peer knows the
 // words, and returns its offer. It sends nothing that could be used later to test guesses of the words. The
-// given peers are asked first. The search continues until ctx ends. Then Find returns the refusal that it received, or
-// ErrNotFound. If a router keeps the sender away, the error has a *node.NoRouteError, and may come earlier.
+// given peers are asked first. The search continues until ctx or news.Limit ends. Then Find returns the refusal that it received,
+// ErrUnreachable if a peer owes an answer, or ErrNotFound. If a router keeps the sender away,
+// the error has a *node.NoRouteError, and may come earlier.
 func (d *Desk) Find(ctx context.Context, code names.Code, peers []peer.AddrInfo, news SearchNews) (report.Offer, error) {
 	search, cancel := context.WithCancel(ctx)
 	defer cancel()
 	f := &codeSearch{desk: d, news: news, code: code, seen: map[peer.ID]bool{d.cfg.Node.ID(): true}, dialErrs: map[peer.ID]error{},
-		done: cancel, slots: make(chan struct{}, askParallel)}
+		debts: map[peer.ID]debt{}, done: cancel, slots: make(chan struct{}, askParallel)}
 	if code.Long() {
 		keys := seal.KeysOfCode(code)
 		f.code.Words = keys.Verifier
@@ -122,8 +135,9 @@ func (d *Desk) Find(ctx context.Context, code names.Code, peers []peer.AddrInfo,
 	f.startAskingPeers(search, slices.Values(peers), false)
 	f.group.Go(func() { f.keepAskingLAN(search) })
 	f.group.Go(func() { f.searchDHTs(search) })
-	absent := f.callRollAtEnd(search)
-	<-search.Done()
+	absent, silent := f.awaitEnd(search, news.Limit)
+	isTimeOver := search.Err() == nil || errors.Is(ctx.Err(), context.DeadlineExceeded)
+	cancel()
 	f.group.Wait()
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -133,9 +147,11 @@ func (d *Desk) Find(ctx context.Context, code names.Code, peers []peer.AddrInfo,
 		return *f.found, nil
 	case f.refused != nil:
 		return report.Offer{}, f.refused
-	case f.noRoute != nil && ctx.Err() == nil:
+	case silent != "" && isTimeOver:
+		return report.Offer{}, fmt.Errorf("%s has stopped responding: %w", d.cfg.NameOf(silent), report.ErrUnreachable)
+	case f.noRoute != nil && ctx.Err() == nil && !isTimeOver:
 		return report.Offer{}, f.noRoute
-	case errors.Is(ctx.Err(), context.DeadlineExceeded):
+	case isTimeOver:
 		return report.Offer{}, f.notFoundError(absent)
 	}
 	return report.Offer{}, ctx.Err()
@@ -238,8 +254,9 @@ func (f *codeSearch) startAskingPeers(ctx context.Context, peers iter.Seq[peer.A
 			continue
 		}
 		f.group.Go(func() {
+			defer func() { f.forgiveDebt(p.ID) }()
 			for range retry.Attempts(ctx, retry.Plan{Min: askAgain, Max: askAgainMax}, f.hostFound.Next) {
-				if o, err := f.proveCodeWhenSlotFree(ctx, p, byRendezvous); f.recordResult(p, o, err) {
+				if o, err := f.askPeer(ctx, &p, byRendezvous); f.recordResult(p, o, err) {
 					return
 				}
 			}

@@ -20,7 +20,7 @@ import (
 
 func openDesk(t *testing.T, n *node.Node) *Desk {
 	t.Helper()
-	d, err := Open(Config{Dir: t.TempDir(), Node: n, Log: slog.New(slog.DiscardHandler), Policy: report.InboxAsk,
+	d, err := Open(Config{Dir: t.TempDir(), Node: n, Log: slog.New(slog.DiscardHandler), Policy: report.InboxAsk, NameOf: names.ShortPeer,
 		Friend: func(peer.ID) bool { return false }, Blocked: func(peer.ID) bool { return false }, Giving: func(peer.ID) bool { return false }, Release: func(string, []string) {},
 		Unchanged: func(context.Context, string, []string) []report.OfferItem { return nil }})
 	if err != nil {
@@ -87,7 +87,7 @@ func TestARequestSurvivesALostConnection(t *testing.T) {
 		}
 		o.From = nodes[0].ID()
 		o.Count = 1
-		items, err := bob.RequestItems(t.Context(), o, func(int64) {})
+		items, err := bob.RequestItems(t.Context(), o, func(int64) {}, nil)
 		if err != nil || len(items) != 1 {
 			t.Errorf("Items = %v, %v after %d requests", items, err, asked.Load())
 		}
@@ -131,7 +131,7 @@ func TestAnAbsentSenderIsUnreachable(t *testing.T) {
 		bob := openDesk(t, nodes[0])
 		defer nodetest.Run(t, nodes)()
 		absent, _ := peers(t)
-		if _, err := bob.RequestItems(t.Context(), report.Offer{ID: "x", From: absent, Count: 1}, func(int64) {}); !errors.Is(err, report.ErrUnreachable) {
+		if _, err := bob.RequestItems(t.Context(), report.Offer{ID: "x", From: absent, Count: 1}, func(int64) {}, nil); !errors.Is(err, report.ErrUnreachable) {
 			t.Errorf("Items = %v, want ErrUnreachable", err)
 		}
 	})

@@ -70,6 +70,7 @@ type sentOffer struct {
 	arriving int // for a request: number of running downloads
 
 	listed map[peer.ID]listSummary // by receiver; see tally.go
+	sent   map[peer.ID]int64       // bytes of files, by receiver; see unconfirmed.go
 
 	watchers limit.Counter[peer.ID]  // number of open streams of each receiver that downloads the offer; see WatchEnd
 	guests   map[string]*reservation // by IP address; see guests.go
@@ -278,6 +279,7 @@ func (s *sentOffer) recordReport(p peer.ID, m message) {
 		}
 		t := s.findReceiver(p)
 		before := *t
+		unmarkUnconfirmed(t)
 		t.Alias = cmp.Or(names.Escape(alias[:min(len(alias), aliasMax)]), t.Alias)
 		t.Tally = s.judgeReport(*t, m)
 		applyPick(t, m)
@@ -369,6 +371,7 @@ func (s *sentOffer) finishOffer(state report.OfferState) error {
 	if !s.canBeReceived() {
 		return nil
 	}
+	s.markUnknownEnds()
 	s.reportEnd(state)
 	s.State = state
 	s.Stored = nil
@@ -388,6 +391,7 @@ func (s *sentOffer) finishOffer(state report.OfferState) error {
 	s.Shares = nil
 	s.items = nil
 	s.Former = nil
+	s.sent = nil
 	err := d.saveOffers()
 	if err == nil {
 		d.RemovePaths(s.ID)

@@ -128,7 +128,7 @@ func (s *sentOffer) serveItems(ctx context.Context, stream network.Stream, p pee
 		items, err = s.awaitFilesHashed(ctx, stream, q.Progress)
 		leave()
 		if items == nil {
-			s.recordDownloadStopped(p, report.Tally{})
+			s.recordLoss(p)
 			return err
 		}
 	} else {
@@ -210,8 +210,10 @@ func (s *sentOffer) streamStateToWatcher(ctx context.Context, stream network.Str
 	}
 	last, err := s.sendStates(stream, in)
 	leave()
-	if last.State == report.OfferWaiting || chans.Await(ctx, time.After(returnMax)) == nil {
+	if last.State == report.OfferWaiting {
 		s.recordDownloadStopped(p, last.Tally)
+	} else if chans.Await(ctx, time.After(returnMax)) == nil {
+		s.recordLoss(p)
 	}
 	return err
 }
@@ -263,11 +265,12 @@ func (s *sentOffer) sendStates(stream network.Stream, in *bufio.Reader) (last me
 	}
 }
 
-// recordDownloadStopped locks desk.mu, and records that p no longer downloads the offer, unless p has another stream.
+// recordDownloadStopped locks desk.mu, and records the report of p that it no longer downloads the offer, unless p has another
+// stream.
 func (s *sentOffer) recordDownloadStopped(p peer.ID, saved report.Tally) {
 	if s.desk.evaluateUnderLock(func() bool {
 		t := s.findReceiver(p)
-		return s.watchers[p] == 0 && (t == nil || t.State == report.OfferAccepted)
+		return s.watchers[p] == 0 && (t == nil || t.State == report.OfferAccepted || t.Unconfirmed)
 	}) {
 		s.recordReport(p, message{State: report.OfferWaiting, Tally: saved})
 	}

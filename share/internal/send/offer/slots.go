@@ -7,7 +7,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// Only a delivery uses up a code. A peer that proves the code gets one of the slots of the offer, and is then in
+// Only a delivery uses up a code, or one that may have happened; see unconfirmed.go.
+// A peer that proves the code gets one of the slots of the offer, and is then in
 // Takers. While it transfers nothing, another peer that proves the code can take its slot. This happens if a user
 // types the code on the wrong computer, or looks at a link on a phone first. The first peer moves to the list Former. When
 // it begins to transfer, it gets a slot again in the same way, without proving the code again.
@@ -58,7 +59,7 @@ func (s *sentOffer) findIdleReceiver() int {
 		return -1
 	}
 	return slices.IndexFunc(s.Takers, func(t report.OfferTaker) bool {
-		return holdsSlot(t) && s.watchers[t.Peer] == 0 && !s.desk.cfg.Giving(t.Peer) && !s.awaitsFilesOf(t.Peer)
+		return holdsSlot(t) && !s.mayHaveAll(t) && s.watchers[t.Peer] == 0 && !s.desk.cfg.Giving(t.Peer) && !s.awaitsFilesOf(t.Peer)
 	})
 }
 
@@ -114,6 +115,9 @@ func (d *Desk) Allows(id, path string, p peer.ID) bool {
 func holdsSlot(t report.OfferTaker) bool { return t.Peer != "" && t.State.Open() }
 
 func (s *sentOffer) hasUnfinishedReceiver() bool { return slices.ContainsFunc(s.Takers, holdsSlot) }
+
+// mayReleaseSlot reports whether a receiver has a slot that may become free again.
+func mayReleaseSlot(t report.OfferTaker) bool { return holdsSlot(t) && !t.MayHaveAll() }
 
 // hasOwnCode reports whether the offer is open to those who know its code, and this peer's user decides how many they are.
 func (s *sentOffer) hasOwnCode() bool {

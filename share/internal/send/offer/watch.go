@@ -23,7 +23,7 @@ const (
 	watchAgain    = 500 * time.Millisecond
 	watchAgainMax = 5 * time.Second
 	// returnMax is how long a receiver may take to open another stream before the sender records that the
-	// receiver has stopped. It is longer than watchAgain, so that the receiver can replace a broken stream.
+	// receiver is gone. It is longer than watchAgain, so that the receiver can replace a broken stream.
 	returnMax = 1500 * time.Millisecond
 	// lastWordMax is how long a receiver that stops a download waits for the sender's confirmation.
 	lastWordMax = time.Second

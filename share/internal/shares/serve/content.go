@@ -130,6 +130,7 @@ func (d *dataServer) openIfAllowed(ctx context.Context, id content.ID) (size int
 	d.content = h
 	d.id = id
 	d.isFile = !slices.ContainsFunc(found.Shares, func(r catalog.Record) bool { return r.Kind == names.KindDir && (r.ID == id || r.Attrs == id) })
+	d.offerIDs = d.listOffers(found)
 	return h.Size(), nil
 }
 
@@ -159,6 +160,7 @@ func (d *dataServer) closeContent() {
 		d.content.Close()
 		d.content = nil
 		d.tally = nil
+		d.offerIDs = nil
 	}
 }
 

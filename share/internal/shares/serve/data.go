@@ -46,7 +46,8 @@ type dataServer struct {
 
 	tally     *tally // of the open content; nil: its bytes are not counted
 	tallies   []*tally
-	onlyLooks bool // the peer gets a thumbnail, so nothing is counted
+	offerIDs  []string // of the open content; see listOffers
+	onlyLooks bool     // the peer gets a thumbnail, so nothing is counted
 
 	batch []taggedRequest
 	found map[content.ID]catalog.Holders // the files and shares that have the requested contents; nil: not looked up yet; see locateContent
@@ -391,6 +392,9 @@ func (d *dataServer) queueGroup(q taggedRequest, index int64, n int) {
 	d.saved += n - length
 
 	d.tally.countQueued(n)
+	if len(d.offerIDs) > 0 {
+		d.server.SendsOffered(d.offerIDs, d.from.ID, int64(n))
+	}
 	d.server.uploads.countSent(d.stream.Peer(), d.id, n, d.isFile)
 	d.server.uploads.servingReports.countSent(d.stream.Peer(), d.stream.Via(), d.id, n)
 }

@@ -56,6 +56,8 @@ type Config struct {
 	Visitor bool
 	// Serving, if set, receives reports about the downloads of other peers; see share.Config.
 	Serving func(report.Serving)
+	// SendsOffered, if set, is called before bytes of an offered file are sent; see offer.Desk.CountSent.
+	SendsOffered func(offerIDs []string, to peer.ID, bytes int64)
 	// Uploaded, if set, is called at the end of a stream, for each share of whose files the stream has sent bytes.
 	// At the end of a swarm's stream, it gets the bytes that the peer reports to have got from other peers.
 	Uploaded func(to peer.ID, s report.Share, bytes, fromOthers int64)

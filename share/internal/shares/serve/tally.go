@@ -54,6 +54,19 @@ func (d *dataServer) chooseTally(id content.ID, found catalog.Holders) *tally {
 	return d.tallies[len(d.tallies)-1]
 }
 
+// listOffers returns the ID of an offer to the peer for each of its files that has the content that was just opened.
+func (d *dataServer) listOffers(found catalog.Holders) (ids []string) {
+	if d.server.SendsOffered == nil || d.onlyLooks || !d.isFile {
+		return nil
+	}
+	for _, r := range found.Shares {
+		if r.Owner.Kind == report.OwnerOffer && d.mayDownload(r) {
+			ids = append(ids, r.Owner.ID)
+		}
+	}
+	return ids
+}
+
 func (t *tally) countQueued(bytes int) {
 	if t != nil {
 		t.queued += int64(bytes)

@@ -193,6 +193,8 @@ func DescribeSent(o report.Offer, paths []string, to report.OfferTaker) report.A
 	case to.State == report.OfferLeft: // no receiver has files yet
 	case to.Picked.Count > 0: // these files have arrived, however the offer ends
 		a.Outcome = report.OutcomeDone
+	case to.MayHaveAll():
+		a.Outcome = report.OutcomeUnconfirmed
 	case to.Tally.IsPartial():
 		a.Outcome = report.OutcomePartial
 	case to.Cancelled, to.State.Open():

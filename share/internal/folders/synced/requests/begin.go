@@ -124,7 +124,12 @@ func Join(ctx context.Context, s *synced.Syncer, code names.Code, dir string, o 
 		o.Progress(report.Progress{Phase: report.PhaseDialling})
 	}
 
-	dir, err = s.Join(ctx, found, dir, s.Catalog.ReadRealPath(o.Parent), o.Exclude, only)
+	outage := offer.NewOutage(ctx, func(predicate string) {
+		if o.Note != nil {
+			o.Note(s.Book.DisplayName(found.From, found.Alias) + " " + predicate)
+		}
+	})
+	dir, err = s.Join(ctx, found, dir, s.Catalog.ReadRealPath(o.Parent), o.Exclude, only, outage)
 	if err != nil {
 		s.Offers.Refuse(ctx, found) // let another peer use the code
 		return report.Synced{}, err
@@ -133,10 +138,8 @@ func Join(ctx context.Context, s *synced.Syncer, code names.Code, dir string, o 
 }
 
 func findInvitation(ctx context.Context, desk *offer.Desk, code names.Code, o SyncOptions) (report.Offer, error) {
-	search, cancel := context.WithTimeout(ctx, cmp.Or(o.SearchMax, offer.LifeMax))
-	defer cancel()
-
-	found, err := desk.FindWithProgress(search, code, offer.FindOptions{Peers: o.Peers, Progress: o.Progress, Missed: o.Missed})
+	search := offer.FindOptions{Peers: o.Peers, Progress: o.Progress, Missed: o.Missed, SearchMax: cmp.Or(o.SearchMax, offer.LifeMax), Note: o.Note}
+	found, err := desk.FindWithProgress(ctx, code, search)
 	if err != nil || found.Sync != nil {
 		return found, err
 	}
