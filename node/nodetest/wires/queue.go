@@ -15,11 +15,16 @@ type queue struct {
 	packets  []packet
 	err      error // returned after the last packet
 	deadline time.Time
+
+	heldUntil  time.Time // the end of the latest silence
+	errArrives time.Time
+	isAborted  bool
 }
 
 type packet struct {
-	data []byte
-	from net.Addr
+	data    []byte
+	from    net.Addr
+	arrives time.Time
 }
 
 func newQueue() *queue {
@@ -28,35 +33,31 @@ func newQueue() *queue {
 	return q
 }
 
-// put adds a copy of data. It returns false if the queue has ended.
+// put adds a copy of data. It returns false if the writer can know that the queue has ended.
 func (q *queue) put(data []byte, from net.Addr) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.err == nil && len(data) > 0 {
-		q.packets = append(q.packets, packet{bytes.Clone(data), from})
+		q.packets = append(q.packets, packet{bytes.Clone(data), from, q.heldUntil})
 		q.changed.Broadcast()
 	}
-	return q.err == nil
+	return q.err == nil || (q.isAborted && time.Now().Before(q.heldUntil))
 }
 
 // take waits for the next packet. What does not fit into p stays in the queue.
 func (q *queue) take(p []byte) (n int, from net.Addr, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for len(q.packets) == 0 {
+	for len(q.packets) == 0 || time.Now().Before(q.packets[0].arrives) {
 		switch {
-		case q.err != nil:
+		case len(q.packets) == 0 && q.err != nil && !time.Now().Before(q.errArrives):
 			return 0, nil, q.err
-		case q.deadline.IsZero():
-			q.changed.Wait()
-		case time.Now().Before(q.deadline):
-			timer := time.AfterFunc(time.Until(q.deadline), q.wake)
-			q.changed.Wait()
-			timer.Stop()
-		default:
+		case !q.deadline.IsZero() && !time.Now().Before(q.deadline):
 			return 0, nil, os.ErrDeadlineExceeded
 		}
+		q.awaitChange()
 	}
+
 	first := &q.packets[0]
 	n = copy(p, first.data)
 	from = first.from
@@ -65,6 +66,16 @@ func (q *queue) take(p []byte) (n int, from net.Addr, err error) {
 		q.packets = q.packets[1:]
 	}
 	return n, from, nil
+}
+
+// awaitChange waits for a change, the deadline or the end of a silence. The caller holds mu.
+func (q *queue) awaitChange() {
+	for _, t := range []time.Time{q.deadline, q.heldUntil} {
+		if time.Now().Before(t) {
+			defer time.AfterFunc(time.Until(t), q.wake).Stop()
+		}
+	}
+	q.changed.Wait()
 }
 
 func (q *queue) wake() {
@@ -81,21 +92,43 @@ func (q *queue) setDeadline(t time.Time) error {
 	return nil
 }
 
+// hold lets nothing that happens from now on arrive before a time.
+func (q *queue) hold(until time.Time) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if until.After(q.heldUntil) {
+		q.heldUntil = until
+	}
+}
+
 // end makes take return err after the last packet, unless the queue has ended before.
 func (q *queue) end(err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.err == nil {
 		q.err = err
+		q.errArrives = q.heldUntil
 	}
 	q.changed.Broadcast()
 }
 
-// abort drops the packets, and makes take return err.
+// breakOff is like end, but drops the packets.
+func (q *queue) breakOff(err error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.packets = nil
+	q.err = err
+	q.errArrives = q.heldUntil
+	q.changed.Broadcast()
+}
+
+// abort is for the reader's side. It drops the packets, and makes take return err at once.
 func (q *queue) abort(err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.packets = nil
 	q.err = err
+	q.errArrives = time.Time{}
+	q.isAborted = true
 	q.changed.Broadcast()
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -66,12 +67,16 @@ func (l *listener) Close() error {
 	return nil
 }
 
-// Dial implements node.Machine. If no machine has the address, it waits until ctx ends.
+// Dial implements node.Machine. While nothing answers, it tries again after 1, 3, 7, … seconds, as TCP does, until ctx ends.
 func (m *Machine) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	c, err := m.connect(network, address)
-	if c == nil && err == nil {
-		<-ctx.Done()
-		err = ctx.Err()
+	for pause := time.Second; c == nil && err == nil; pause *= 2 {
+		select {
+		case <-time.After(pause):
+			c, err = m.connect(network, address)
+		case <-ctx.Done():
+			err = ctx.Err()
+		}
 	}
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
@@ -96,13 +101,18 @@ func (m *Machine) connect(network, address string) (*conn, error) {
 		return nil, syscall.ENETUNREACH
 	}
 	other, from := m.route(to.Addr())
-	if other == nil {
+	if other == nil || m.isCutOffFrom(other) {
 		return nil, nil
 	}
 	port := m.choosePort(0)
 	local := netip.AddrPortFrom(m.addr, port)
 	seen := netip.AddrPortFrom(from, port)
 	near, far := newPair(net.TCPAddrFromAddrPort(local), net.TCPAddrFromAddrPort(seen), net.TCPAddrFromAddrPort(to))
+	if other != m {
+		near.link = &link{caller: m, callee: other}
+		far.link = near.link
+		near.isCaller = true
+	}
 	m.conns[near] = true
 	other.conns[far] = true
 	return near, other.listeners[fmt.Sprint(to.Port())].enqueue(far)
@@ -121,12 +131,20 @@ func (l *listener) enqueue(c *conn) error {
 type conn struct {
 	in, out       *queue
 	local, remote net.Addr
+	link          *link // nil: both ends are on one machine
+	isCaller      bool
+}
+
+// link is what both ends of a connection between two machines have in common.
+type link struct {
+	caller, callee *Machine
+	callerWrites   atomic.Int64
 }
 
 // newPair returns both ends of a connection. The callee sees the caller at the address seen.
 func newPair(caller, seen, callee net.Addr) (near, far *conn) {
 	there, back := newQueue(), newQueue()
-	return &conn{back, there, caller, callee}, &conn{there, back, callee, seen}
+	return &conn{in: back, out: there, local: caller, remote: callee}, &conn{in: there, out: back, local: callee, remote: seen}
 }
 
 func (c *conn) Read(p []byte) (int, error) {
@@ -137,6 +155,9 @@ func (c *conn) Read(p []byte) (int, error) {
 func (c *conn) Write(p []byte) (int, error) {
 	if !c.out.put(p, nil) {
 		return 0, &net.OpError{Op: "write", Net: c.local.Network(), Err: os.NewSyscallError("write", syscall.EPIPE)}
+	}
+	if c.link != nil {
+		c.reportMessage(len(p))
 	}
 	return len(p), nil
 }
@@ -155,7 +176,7 @@ func (c *conn) CloseWrite() error {
 
 func (c *conn) reset() {
 	c.in.abort(syscall.ECONNRESET)
-	c.out.abort(syscall.ECONNRESET)
+	c.out.breakOff(syscall.ECONNRESET)
 }
 
 func (c *conn) LocalAddr() net.Addr               { return c.local }

@@ -41,7 +41,7 @@ func (s *udpSocket) WriteTo(p []byte, addr net.Addr) (int, error) {
 	for _, other := range m.internet.machines {
 		isMeant := to.Addr().IsMulticast() || to.Addr().Unmap() == other.addr
 		receiver := other.sockets[to.Port()]
-		if other.network == m.network && isMeant && receiver != nil {
+		if other.network == m.network && isMeant && receiver != nil && !m.isCutOffFrom(other) {
 			receiver.in.put(p, from)
 		}
 	}

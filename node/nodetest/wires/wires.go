@@ -1,8 +1,9 @@
 // Package wires simulates the networks between computers: local networks with multicast behind routers, and the internet.
-// It knows nothing of p2pshare. Data arrives at once, and nothing is lost. All waiting is on channels and timers, so it
-// works in testing/synctest.
+// It knows nothing of p2pshare. Data arrives at once, and nothing is lost, except in an outage. All waiting is on channels
+// and timers, so it works in testing/synctest.
 //
-// Begin with [Internet] and [Machine] in this file. tcp.go has the connections, and udp.go the datagrams.
+// Begin with [Internet] and [Machine] in this file. tcp.go has the connections, udp.go the datagrams, and outage.go
+// the interruptions.
 //
 // It is for p2pshare itself, and may change.
 package wires
@@ -11,6 +12,7 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"time"
 )
 
 // Internet connects networks. The zero value is ready.
@@ -70,6 +72,9 @@ type Machine struct {
 	listeners map[string]*listener // by TCP port, or by the path of a Unix socket
 	sockets   map[uint16]*udpSocket
 	conns     map[*conn]bool // the open TCP connections
+
+	silentUntil time.Time
+	observer    func(Message) // may be nil
 }
 
 // AddMachine returns a new machine, which is on no network.
@@ -93,7 +98,7 @@ func (m *Machine) Plug(n *Network, host byte) {
 	m.plugs++
 }
 
-// Unplug takes the machine off its network. Both ends of its connections notice that at once.
+// Unplug takes the machine off its network. Both ends of its connections notice that at once, except across a silence.
 func (m *Machine) Unplug() {
 	m.internet.mu.Lock()
 	conns := m.conns

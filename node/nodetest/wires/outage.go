@@ -1,0 +1,74 @@
+package wires
+
+import (
+	"syscall"
+	"time"
+)
+
+// Message is one write to a connection between two machines.
+type Message struct {
+	From, To *Machine
+	Size     int
+	// CallerWrites is how often the end that has dialled has written to this connection, including this message.
+	CallerWrites int
+}
+
+// Observe calls fn after each message from or to the machine, in the goroutine of the writer. fn may begin an outage, which
+// that message escapes.
+func (m *Machine) Observe(fn func(Message)) {
+	m.internet.mu.Lock()
+	defer m.internet.mu.Unlock()
+	m.observer = fn
+}
+
+func (c *conn) reportMessage(size int) {
+	message := Message{From: c.link.callee, To: c.link.caller, Size: size}
+	if c.isCaller {
+		c.link.callerWrites.Add(1)
+		message.From, message.To = message.To, message.From
+	}
+	message.CallerWrites = int(c.link.callerWrites.Load())
+
+	internet := message.From.internet
+	internet.mu.Lock()
+	observers := []func(Message){message.From.observer, message.To.observer}
+	internet.mu.Unlock()
+
+	for _, observe := range observers {
+		if observe != nil {
+			observe(message)
+		}
+	}
+}
+
+// Silence cuts the machine off for a while, like a dead cable behind a switch: no machine is told. Datagrams are lost, and dials
+// get no answer. The data of open connections, and the news of their end, arrive afterwards.
+func (m *Machine) Silence(length time.Duration) {
+	m.internet.mu.Lock()
+	defer m.internet.mu.Unlock()
+	m.silentUntil = time.Now().Add(length)
+	for c := range m.conns {
+		if c.link != nil {
+			c.in.hold(m.silentUntil)
+			c.out.hold(m.silentUntil)
+		}
+	}
+}
+
+// ResetConnections breaks the connections with other machines. Both ends can still read what has arrived. New ones work at once.
+func (m *Machine) ResetConnections() {
+	m.internet.mu.Lock()
+	defer m.internet.mu.Unlock()
+	for c := range m.conns {
+		if c.link != nil {
+			c.in.end(syscall.ECONNRESET)
+			c.out.end(syscall.ECONNRESET)
+		}
+	}
+}
+
+// isCutOffFrom reports whether a silence parts two machines. The caller holds internet.mu.
+func (m *Machine) isCutOffFrom(other *Machine) bool {
+	now := time.Now()
+	return other != m && (now.Before(m.silentUntil) || now.Before(other.silentUntil))
+}
