@@ -13,12 +13,11 @@ type Message struct {
 	CallerWrites int
 }
 
-// Observe calls fn after each message from or to the machine, in the goroutine of the writer. fn may begin an outage, which
-// that message escapes.
-func (m *Machine) Observe(fn func(Message)) {
-	m.internet.mu.Lock()
-	defer m.internet.mu.Unlock()
-	m.observer = fn
+// Observe calls fn after each message, in the goroutine of the writer. fn may begin an outage, which that message escapes.
+func (in *Internet) Observe(fn func(Message)) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.observer = fn
 }
 
 func (c *conn) reportMessage(size int) {
@@ -31,13 +30,11 @@ func (c *conn) reportMessage(size int) {
 
 	internet := message.From.internet
 	internet.mu.Lock()
-	observers := []func(Message){message.From.observer, message.To.observer}
+	observe := internet.observer
 	internet.mu.Unlock()
 
-	for _, observe := range observers {
-		if observe != nil {
-			observe(message)
-		}
+	if observe != nil {
+		observe(message)
 	}
 }
 

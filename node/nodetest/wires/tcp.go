@@ -2,6 +2,7 @@ package wires
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -67,10 +68,14 @@ func (l *listener) Close() error {
 	return nil
 }
 
-// Dial implements node.Machine. While nothing answers, it tries again after 1, 3, 7, … seconds, as TCP does, until ctx ends.
+// errSilent means that a silence has swallowed an attempt to connect.
+var errSilent = errors.New("no answer")
+
+// Dial implements node.Machine. If no machine has the address, it waits until ctx ends. In a silence, it tries again after 1, 3,
+// 7, … seconds, as TCP does.
 func (m *Machine) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	c, err := m.connect(network, address)
-	for pause := time.Second; c == nil && err == nil; pause *= 2 {
+	for pause := time.Second; errors.Is(err, errSilent); pause *= 2 {
 		select {
 		case <-time.After(pause):
 			c, err = m.connect(network, address)
@@ -78,13 +83,18 @@ func (m *Machine) Dial(ctx context.Context, network, address string) (net.Conn, 
 			err = ctx.Err()
 		}
 	}
+
+	if c == nil && err == nil {
+		<-ctx.Done()
+		err = ctx.Err()
+	}
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
 	}
 	return c, nil
 }
 
-// connect returns neither a connection nor an error if nothing answers.
+// connect returns neither a connection nor an error if no machine has the address.
 func (m *Machine) connect(network, address string) (*conn, error) {
 	m.internet.mu.Lock()
 	defer m.internet.mu.Unlock()
@@ -101,9 +111,13 @@ func (m *Machine) connect(network, address string) (*conn, error) {
 		return nil, syscall.ENETUNREACH
 	}
 	other, from := m.route(to.Addr())
-	if other == nil || m.isCutOffFrom(other) {
+	if other == nil {
 		return nil, nil
 	}
+	if m.isCutOffFrom(other) {
+		return nil, errSilent
+	}
+
 	port := m.choosePort(0)
 	local := netip.AddrPortFrom(m.addr, port)
 	seen := netip.AddrPortFrom(from, port)

@@ -20,6 +20,7 @@ type Internet struct {
 	mu       sync.Mutex // guards all networks and machines
 	networks []*Network
 	machines []*Machine
+	observer func(Message) // may be nil
 }
 
 // Network is a local network. Its router has the first address of the subnet. If the subnet is private, the router translates
@@ -74,7 +75,6 @@ type Machine struct {
 	conns     map[*conn]bool // the open TCP connections
 
 	silentUntil time.Time
-	observer    func(Message) // may be nil
 }
 
 // AddMachine returns a new machine, which is on no network.
