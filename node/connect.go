@@ -18,7 +18,7 @@ import (
 // is known or none answers, it asks the DHTs for newer addresses. If p has no ID, it calls Learn first. ctx
 // limits the time for all steps. The error matches ErrNoAnswer if nothing answers at p's addresses.
 func (n *Node) Connect(ctx context.Context, p peer.AddrInfo) error {
-	return n.connectPeer(ctx, p, n.dht != nil, n.host.Connect)
+	return n.connectPeer(ctx, p, n.dht != nil, n.connectAndIdentify)
 }
 
 // Dial is like Connect, but does not ask the DHTs for addresses. It is for callers that limit their DHT
@@ -27,7 +27,7 @@ func (n *Node) Dial(ctx context.Context, p peer.AddrInfo) error {
 	return n.connectPeer(ctx, p, false, n.host.Connect)
 }
 
-// connectPeer connects to p with the function dial, which is libp2p's host.Connect or connectWithoutIdentify.
+// connectPeer connects to p with the function dial, such as libp2p's host.Connect.
 // If p has no ID, connectPeer calls Learn first.
 func (n *Node) connectPeer(ctx context.Context, p peer.AddrInfo, askDHT bool, dial func(context.Context, peer.AddrInfo) error) (err error) {
 	ctx, end, err := n.life.Use(ctx)
