@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"os"
 	"slices"
 	"sync"
 
@@ -27,6 +26,10 @@ const (
 //
 // It is for p2pshare itself, and may change.
 func (n *Node) WatchExchange(p peer.ID, exchange func() error) (Ending, error) {
+	if err := n.life.Err(); err != nil {
+		return Answered, err
+	}
+
 	var mu sync.Mutex
 	var opened []network.Conn
 	watcher := &network.NotifyBundle{ConnectedF: func(_ network.Network, c network.Conn) {
@@ -50,7 +53,8 @@ func (n *Node) WatchExchange(p peer.ID, exchange func() error) (Ending, error) {
 // judgeExchange returns the Ending for the result of an exchange, and the connections that the peer had during it.
 func judgeExchange(err error, conns []network.Conn) Ending {
 	_, isOtherNetwork := errors.AsType[KeyMismatch](err)
-	isSilent := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
+	netErr, isOfNetwork := errors.AsType[net.Error](err) // each multiplexer has its own error for a deadline
+	isSilent := errors.Is(err, context.DeadlineExceeded) || (isOfNetwork && netErr.Timeout())
 	isBroken := errors.Is(err, network.ErrReset) || errors.Is(err, net.ErrClosed) || slices.ContainsFunc(conns, network.Conn.IsClosed)
 
 	switch {

@@ -43,6 +43,7 @@ func TestDecide(t *testing.T) {
 		{"complete", Wait{}, complete, nil, proved(3, 2), Finish},
 		{"a proof fails", Wait{}, complete, nil, proved(2, 1), Continue},
 		{"modes are missing", Wait{}, complete, holdings{"c": {AwaitsAttrs: true}}, nil, Continue},
+		{"modes are missing, and there are too few members", Wait{}, short, holdings{"b": {AwaitsAttrs: true}}, nil, Continue},
 		{"copying", Wait{}, newPin("abc", "ab", ""), holdings{"c": {Fetching: true}}, nil, Continue},
 		{"a holder is silent", Wait{}, newPin("abc", "ab", ""), nil, nil, Continue},
 		{"the awaited two", Wait{Copies: 2}, newPin("abc", "ab", ""), nil, proved(2, 1), Finish},
