@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/answer"
@@ -129,6 +130,9 @@ func (g server) forwardToLeader(ctx context.Context, n *raftnode.Node, origin re
 	}
 	if a.Error == wire.WordNotLeader || a.Error == wire.WordStopped {
 		return wire.Answer{}, ErrNoLeader // the leader has changed, or will change soon
+	}
+	if a.Error == wire.WordDenied && strings.HasSuffix(a.Message, onlyVotersForward) {
+		return wire.Answer{}, ErrNoLeader // this member has just lost its vote, which is no reason to refuse the client
 	}
 
 	if a.Error == "" && r.Seq > 0 {
