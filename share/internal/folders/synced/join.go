@@ -182,7 +182,29 @@ func (x *exchange) isRemoved() bool {
 // Join accepts an invitation whose code this peer has proved, and returns the path of the folder. If dir is empty, it is a new
 // directory in parent. A device that has the folder already, for example because it was removed, keeps its path, unless the
 // folder is no longer there. If only has paths, the device downloads nothing else.
-func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, exclude []string, only map[names.Path]bool, outage retry.Outage) (_ string, err error) {
+func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, exclude []string, only map[names.Path]bool, outage retry.Outage) (joined string, err error) {
+	for attempt := range outage.Attempts(ctx) { // the inviter has just answered, and its code stays valid for this device
+		mayRepeat := false
+		ask := func(dir string, known members.Set) (members.Set, error) {
+			ending, err := s.Node.WatchExchange(o.From, func() (err error) {
+				known, err = s.askToJoin(ctx, o, dir, known)
+				return err
+			})
+			isAnswerFinal := ending == node.Answered && attempt.Number >= joinTries
+			mayRepeat = err != nil && !errors.Is(err, report.ErrRefused) && !isAnswerFinal
+			return known, cmp.Or(err, ctx.Err())
+		}
+
+		joined, err = s.joinOnce(o, dir, parent, exclude, only, ask)
+		if !mayRepeat {
+			break
+		}
+	}
+	return joined, err
+}
+
+// joinOnce is one attempt of Join, so that other commands need not wait during an outage. ask calls askToJoin.
+func (s *Syncer) joinOnce(o report.Offer, dir, parent string, exclude []string, only map[names.Path]bool, ask func(string, members.Set) (members.Set, error)) (_ string, err error) {
 	s.editing.Lock()
 	defer s.editing.Unlock()
 	known := members.Set{FolderID: o.Sync.ID}
@@ -222,18 +244,8 @@ func (s *Syncer) Join(ctx context.Context, o report.Offer, dir, parent string, e
 			}
 		}()
 	}
-	for attempt := range outage.Attempts(ctx) { // the inviter has just answered, and its code stays valid for this device
-		var ending node.Ending
-		ending, err = s.Node.WatchExchange(o.From, func() (err error) {
-			known, err = s.askToJoin(ctx, o, dir, known)
-			return err
-		})
-		isAnswerFinal := ending == node.Answered && attempt.Number >= joinTries
-		if err == nil || errors.Is(err, report.ErrRefused) || isAnswerFinal {
-			break
-		}
-	}
-	if err = cmp.Or(err, ctx.Err()); err != nil {
+	known, err = ask(dir, known)
+	if err != nil {
 		return "", err
 	}
 	if moves {
