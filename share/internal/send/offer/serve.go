@@ -208,7 +208,9 @@ func (s *sentOffer) streamStateToWatcher(ctx context.Context, stream network.Str
 	if q.State != report.OfferWaiting {
 		s.recordReceiverState(p, q.Alias, report.OfferAccepted)
 	}
+	stopTesting := s.keepTestingReceiver(ctx, p)
 	last, err := s.sendStates(stream, in)
+	stopTesting()
 	leave()
 	if last.State == report.OfferWaiting {
 		s.recordDownloadStopped(p, last.Tally)

@@ -1,7 +1,12 @@
 package offer
 
 import (
+	"context"
+	"sync"
+	"time"
+
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -60,6 +65,32 @@ func (s *sentOffer) markUnknownEnds() {
 		if t.State == report.OfferAccepted && !s.Sealed && s.hasSentAll(t.Peer) {
 			s.markUnconfirmed(&s.Takers[i])
 		}
+	}
+}
+
+// testReceiverEvery is how often the connection to a receiver is tested whose report is due.
+const testReceiverEvery = 10 * time.Second
+
+// keepTestingReceiver closes the dead connections to p once it was sent everything, until the caller calls stop. The system
+// would need minutes for that, because the last data is not acknowledged.
+func (s *sentOffer) keepTestingReceiver(ctx context.Context, p peer.ID) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var testing sync.WaitGroup
+	testing.Go(func() {
+		for chans.Await(ctx, time.After(testReceiverEvery)) == nil {
+			s.desk.mu.Lock()
+			isReportDue := s.hasSentAll(p)
+			s.desk.mu.Unlock()
+
+			if isReportDue {
+				s.desk.cfg.Node.EndDead(ctx, p)
+			}
+		}
+	})
+
+	return func() {
+		cancel()
+		testing.Wait()
 	}
 }
 
