@@ -1,0 +1,282 @@
+package claims
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+const (
+	// rowsMax limits the memory for a flood of claims. The searches have far lower limits.
+	rowsMax = 10_000
+	// addrsMax is the number of addresses of one device after which it gets no more.
+	addrsMax = 32
+)
+
+// Table has a row for each device that one command has tried. Its methods are safe for concurrent use.
+type Table struct {
+	moved func() <-chan struct{}
+	began time.Time
+
+	mu         sync.Mutex // guards the fields below
+	devices    map[peer.ID]*device
+	progressAt time.Time
+}
+
+type device struct {
+	Row
+	addrs      []ma.Multiaddr
+	hasClaimed bool   // otherwise it was only asked, as each contact is
+	wasHeard   bool   // it has answered on the local network
+	name       string // for messages; empty: its ID
+	wasNoted   bool   // the user knows that the command waits for it
+}
+
+// NewTable returns an empty table. moved is node.Node.Moved; with nil, a change of network shortens no pause.
+func NewTable(moved func() <-chan struct{}) *Table {
+	if moved == nil {
+		moved = func() <-chan struct{} { return nil }
+	}
+	return &Table{moved: moved, began: time.Now(), devices: map[peer.ID]*device{}, progressAt: time.Now()}
+}
+
+type tableKey struct{}
+
+// WithTable returns a context for a command whose steps are separate calls of the library.
+func WithTable(ctx context.Context, t *Table) context.Context {
+	return context.WithValue(ctx, tableKey{}, t)
+}
+
+// TableOf returns the table that WithTable has set, or nil.
+func TableOf(ctx context.Context) *Table {
+	t, _ := ctx.Value(tableKey{}).(*Table)
+	return t
+}
+
+// findDevice adds a row if necessary. The caller holds t.mu.
+func (t *Table) findDevice(id peer.ID) *device {
+	if d := t.devices[id]; d != nil {
+		return d
+	}
+	if len(t.devices) == rowsMax {
+		return &device{Row: Row{State: Dismissed, Err: errTooMany}}
+	}
+
+	t.devices[id] = &device{}
+	return t.devices[id]
+}
+
+var errTooMany = fmt.Errorf("more than %d devices claim it: %w", rowsMax, report.ErrUnreachable)
+
+func (t *Table) changeDevice(id peer.ID, change func(*device)) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	change(t.findDevice(id))
+}
+
+// Claim records that p is said to have the name or the content. It reports whether p has an address that was not known.
+func (t *Table) Claim(p peer.AddrInfo) (hasNewAddr bool) {
+	t.changeDevice(p.ID, func(d *device) {
+		d.hasClaimed = true
+		if len(d.addrs) >= addrsMax {
+			return
+		}
+		for _, a := range p.Addrs {
+			if !ma.Contains(d.addrs, a) {
+				d.addrs = append(d.addrs, a)
+				hasNewAddr = true
+			}
+		}
+	})
+	return hasNewAddr
+}
+
+// SetName makes messages call a device by this name, which must be safe for a terminal.
+func (t *Table) SetName(id peer.ID, name string) {
+	t.changeDevice(id, func(d *device) { d.name = name })
+}
+
+// RecordConnect records that a device has accepted a connection.
+func (t *Table) RecordConnect(id peer.ID) {
+	t.changeDevice(id, func(d *device) { d.Row = d.afterConnect(time.Now()) })
+}
+
+// RecordDial records that a dial has ended with a connection, which may have been open already.
+func (t *Table) RecordDial(n *node.Node, id peer.ID) {
+	if t.Row(id).State == Connected {
+		return
+	}
+
+	var newest time.Time
+	for _, c := range n.Conns() {
+		if c.Peer == id {
+			newest = later(newest, c.Opened)
+		}
+	}
+	t.recordConnOpenedAt(id, newest)
+}
+
+// recordConnOpenedAt is given the zero time for a connection that has ended already.
+func (t *Table) recordConnOpenedAt(id peer.ID, opened time.Time) {
+	t.changeDevice(id, func(d *device) {
+		if d.wasHeard || opened.IsZero() || !opened.Before(t.began) {
+			d.Row = d.afterConnect(time.Now())
+		} else {
+			d.Row = d.afterInheriting(time.Now())
+		}
+	})
+}
+
+// RecordHeard records that a device has answered a search on the local network. Its connection then counts, however old it is.
+func (t *Table) RecordHeard(id peer.ID) {
+	t.changeDevice(id, func(d *device) {
+		d.wasHeard = true
+		if d.State == Inherited {
+			d.Row = d.afterConnect(time.Now())
+		}
+	})
+}
+
+// RecordAnswer records that a device has answered a question.
+func (t *Table) RecordAnswer(id peer.ID) {
+	t.changeDevice(id, func(d *device) { d.Row = d.afterAnswer(time.Now()) })
+}
+
+// RecordDelivery records that the command has used data from a device. The ID is empty for a mirror.
+func (t *Table) RecordDelivery(id peer.ID) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.progressAt = time.Now()
+	if id == "" {
+		return
+	}
+
+	d := t.findDevice(id)
+	d.HasDelivered = true
+	if d.State == Connected || d.State == Inherited { // otherwise the data was still in a buffer when the connection broke
+		d.Row = d.afterAnswer(t.progressAt)
+	}
+}
+
+// RecordFailure records the error that has ended a dial, a connection or a question.
+func (t *Table) RecordFailure(id peer.ID, err error) {
+	t.changeDevice(id, func(d *device) { d.Row = d.afterFailure(err, time.Now()) })
+}
+
+// Row returns the row of a device.
+func (t *Table) Row(id peer.ID) (r Row) {
+	t.changeDevice(id, func(d *device) { r = d.Row })
+	return r
+}
+
+// AddrInfo returns a device with the addresses of all its claims.
+func (t *Table) AddrInfo(id peer.ID) (p peer.AddrInfo) {
+	t.changeDevice(id, func(d *device) { p = peer.AddrInfo{ID: id, Addrs: slices.Clone(d.addrs)} })
+	return p
+}
+
+// ListClaimers returns the devices in one of these states that have claimed the name or the content.
+func (t *Table) ListClaimers(states ...State) (ids []peer.ID) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for id, d := range t.devices {
+		if d.hasClaimed && slices.Contains(states, d.State) {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// IsStalled reports whether no source has delivered anything for StalledAfter.
+func (t *Table) IsStalled() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return time.Since(t.progressAt) >= StalledAfter
+}
+
+// NextStep calls Decide for a device.
+func (t *Table) NextStep(id peer.ID, terms Terms) (s Step) {
+	t.changeDevice(id, func(d *device) { s = Decide(d.Row, terms, t.progressAt, time.Now()) })
+	return s
+}
+
+// IsAwaited reports whether the command must not give up, because this device may come back.
+func (t *Table) IsAwaited(id peer.ID, terms Terms) bool {
+	r := t.Row(id)
+	isUndialled := r.State == Untried && r.Failures == 0
+	return !isUndialled && r.State != Unreached && t.NextStep(id, terms).Action != GiveUp
+}
+
+// FindNextDial returns when the first of some devices is to be dialled. That is the zero time if one needs no pause.
+func (t *Table) FindNextDial(ids []peer.ID, terms Terms) (first time.Time) {
+	for i, id := range ids {
+		if until := t.NextStep(id, terms).Until; i == 0 || until.Before(first) {
+			first = until
+		}
+	}
+	return first
+}
+
+// AwaitTurn returns nil when a device is to be dialled, or when news has a value. Otherwise it returns the reason for giving
+// up, or the error of ctx. news may be nil.
+func (t *Table) AwaitTurn(ctx context.Context, id peer.ID, terms Terms, news <-chan struct{}) error {
+	for ctx.Err() == nil {
+		moved := t.moved()
+		step := t.NextStep(id, terms)
+		if step.Action != Wait {
+			return step.Reason
+		}
+
+		select {
+		case <-time.After(time.Until(step.Until)):
+		case <-news:
+			return nil
+		case <-moved: // the failures on the previous network mean nothing on this one
+			t.changeDevice(id, func(d *device) { d.Failures = 0 })
+			return nil
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err()
+}
+
+// NoteWaiting tells the user for whom the command waits, once for each device. A command without patience says nothing.
+func (t *Table) NoteWaiting(m *report.Meter, id peer.ID, terms Terms) {
+	if terms.Patience <= 0 {
+		return
+	}
+	m.Waiting(true)
+
+	var before device
+	t.changeDevice(id, func(d *device) {
+		before = *d
+		d.wasNoted = true
+	})
+	if before.wasNoted {
+		return
+	}
+
+	limit := ""
+	if terms.Patience < Endless {
+		limit = fmt.Sprintf(" up to %.0f minutes", terms.Patience.Minutes())
+	}
+	trouble := "does not respond"
+	if errors.Is(before.Err, ErrOverload) {
+		trouble = "is busy"
+	}
+
+	if before.name != "" {
+		m.Note("%s %s: waiting%s", before.name, trouble, limit)
+		return
+	}
+	m.Note("%s %s: waiting%s for it or for another source; downloaded data is kept", id, trouble, limit)
+}
