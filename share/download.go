@@ -19,6 +19,7 @@ import (
 // numbers the new ones, unless o.Force is set. If the offer has several items, the result has their directory and their sums.
 // If it has a message, that is in Got.Text. Use ReceiveCode and Take to see an offer before it is downloaded.
 func (p *Peer) Download(ctx context.Context, what string, o GetOptions) (Got, error) {
+	ctx = p.BeginDownload(ctx)
 	m, err := p.Interpret(ctx, what, InterpretOptions{Inside: string(o.Path), Peers: o.Peers, TakesCode: true, Strict: o.Strict, KeepsLink: true})
 	if err != nil {
 		return Got{}, err

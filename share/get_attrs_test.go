@@ -133,8 +133,8 @@ func TestGetDirectoryWithoutGoodAttributes(t *testing.T) {
 				t.Errorf("notes %q, want one that says so", notes)
 			}
 			info, err := os.Stat(filepath.Join(got.Path, "a.txt"))
-			if err != nil || time.Since(info.ModTime()) > time.Hour || info.Mode() != 0o644&^sharetest.Umask(t) {
-				t.Errorf("a.txt is %v, %v, want it as new files are", info, err)
+			if err != nil || time.Since(info.ModTime()) > time.Hour || info.Mode() != 0o600 {
+				t.Errorf("a.txt is %v, %v, want a new time, and only its owner's rights", info, err)
 			}
 		})
 	}

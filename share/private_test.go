@@ -135,7 +135,7 @@ func TestPrivateStaysPrivate(t *testing.T) {
 			return nil
 		},
 		"claimed.txt": func(t *testing.T, s report.Share) error { // another peer claims that it is public
-			d := friend.lib.downloader.NewDownload(names.What{ID: s.ID}, GetOptions{Dir: public, Peers: from})
+			d := friend.lib.downloader.NewDownload(names.What{ID: s.ID}, GetOptions{Dir: public, Peers: from}, nil)
 			_, err := d.Run(t.Context(), claimedPublic{download.PlainKind{Download: d}})
 			return err
 		},

@@ -2,7 +2,6 @@ package report
 
 import (
 	"errors"
-	"fmt"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -72,9 +71,15 @@ type UnknownOwnerError struct {
 	Search      error // why no directory FIRST was found
 }
 
-func (e *UnknownOwnerError) Error() string {
-	return fmt.Sprintf("%q: %q is neither a device ID nor a contact, and no device or shared folder of this name was found",
-		names.Escape(e.First+"/"+e.Rest), names.Escape(e.First))
+func (e *UnknownOwnerError) Error() string { return e.Sentence().String() }
+
+// Sentence returns the text of e with its values. It is for p2pshare itself, and may change.
+func (e *UnknownOwnerError) Sentence() Sentence {
+	s := Sentencef("%q: %q is neither a device ID nor a contact", names.Escape(e.First+"/"+e.Rest), names.Escape(e.First))
+	if errors.Is(e.Search, ErrUnreachable) || errors.Is(e.Search, ErrUnasked) {
+		return Sentencef("%s, and the search for a shared folder was incomplete: %s", s, SentenceOf(e.Search))
+	}
+	return Sentencef("%s, and no device or shared folder of this name was found", s)
 }
 
 func (e *UnknownOwnerError) Unwrap() error { return names.ErrBadWhat }

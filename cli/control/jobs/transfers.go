@@ -178,6 +178,7 @@ func (s *Server) serveDownloadRequest(
 		return nil, err
 	}
 
+	r = r.WithContext(s.cfg.Library.BeginDownload(r.Context()))
 	m, err := s.cfg.Library.Interpret(r.Context(), req.What, share.InterpretOptions{
 		Literal:   req.Literal,
 		Inside:    req.Path,

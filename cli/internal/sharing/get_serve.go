@@ -53,11 +53,11 @@ func stayForSwarm(ctx context.Context, con *console.Console, use *connect.Sessio
 	hasStayed := false
 	wasCutShort := use.Own.Library.StayForSwarms(ctx, func(until time.Time) {
 		hasStayed = true
-		note("staying for up to %s, because the sharer does not answer, and others still download from this device; Ctrl-C ends that",
+		note("staying for up to %s, because the sharer does not answer, and others may still need this copy; Ctrl-C ends that",
 			human.Span(time.Until(until).Round(time.Second).Seconds()))
 	})
 	if hasStayed && wasCutShort {
-		note("that time is over, although others still download; p2pshare add shares this copy with them")
+		note("that time is over, although others may not have finished; p2pshare add shares this copy with them")
 	}
 
 	if !con.JSON && !con.IsBrief() {

@@ -186,6 +186,7 @@ func (t *offerDownload) describeItem(i int, item report.OfferItem, number int) d
 		Executable: item.Executable,
 
 		Sender:       t.sender,
+		Table:        t.table,
 		Number:       number,
 		InHome:       t.isHolder(t.offer),
 		Sealed:       t.sealed[i],

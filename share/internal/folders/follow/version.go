@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -124,7 +125,7 @@ func (fo *Follower) updateOrGiveWay(ctx context.Context, f *catalog.Followed, ra
 func (fo *Follower) prepareDownload(f catalog.Followed, progress func(report.Progress)) *download.Download {
 	d := fo.Downloader.NewDownload(requestFor(f), download.Options{AcceptChange: true, InBackground: true, Peers: f.Peers, Patience: -1, Progress: progress, Note: func(text string) {
 		fo.Log.Debug("following a directory", "dir", f.Dir, "note", text)
-	}})
+	}}, nil)
 	d.Seeds = saving.SeedsForUpdate(f.Dir)
 	share, _, err := fo.Catalog.StrictestShareAt(f.Dir)
 	d.Folder = f.Dir
@@ -186,6 +187,14 @@ func (fo *Follower) openOrCreateDir(f *catalog.Followed) (*os.Root, error) {
 	return os.OpenRoot(f.Dir)
 }
 
+// errNoAttrs ends an update, so that the next one tries again.
+var errNoAttrs = fmt.Errorf("the times, modes and links of its files could not be downloaded: %w", report.ErrUnreachable)
+
+func isForOwnerAlone(root *os.Root) bool {
+	info, err := root.Stat(".")
+	return err == nil && (runtime.GOOS == "windows" || info.Mode()&0o077 == 0) // Windows has no such modes
+}
+
 func isFirstUpdate(f *catalog.Followed) bool { return f.Version.IsZero() && !f.Unfinished }
 
 // followKind is the download.Kind of a followed directory. It saves the publisher's version by an Update.
@@ -244,12 +253,19 @@ func (k *followKind) SaveDir(ctx context.Context, c resolve.Candidate, list *lis
 	}
 	if attrs != nil {
 		defer attrs.Discard()
-	} else if !findAttrs(c).IsZero() { // the next update tries again; without them, private files would become readable
-		return fmt.Errorf("the times, modes and links of its files could not be downloaded: %w", report.ErrUnreachable)
+	}
+
+	lacksAttrs := attrs == nil && !findAttrs(c).IsZero()
+	if lacksAttrs && k.HasLostSource() {
+		return errNoAttrs
 	}
 	if isFirstUpdate(f) || f.Refetch {
 		narrowIfEmpty(k.root, attrs.DirMode(""))
 	}
+	if lacksAttrs && !isForOwnerAlone(k.root) { // private files would become readable
+		return errNoAttrs
+	}
+
 	k.system = k.follower.System.On(k.root)
 	k.content = c
 	k.now = Version{list, attrs}

@@ -15,6 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 	"golang.org/x/sync/errgroup"
@@ -107,7 +108,12 @@ func (c Candidate) Sealed() *report.Sealed {
 
 // Find implements Library.Find of package share.
 func (r *Resolver) Find(ctx context.Context, w names.What, o FindOptions) ([]Candidate, error) {
-	f, err := r.Search(ctx, w, Options{FindOptions: o}, report.NewMeter(o.Progress, report.PhaseLocal), nil)
+	return r.FindAndRecord(ctx, nil, w, o)
+}
+
+// FindAndRecord is like Find, and records the devices that claim the name in the table of a command, which may be nil.
+func (r *Resolver) FindAndRecord(ctx context.Context, table *claims.Table, w names.What, o FindOptions) ([]Candidate, error) {
+	f, err := r.Search(ctx, w, Options{FindOptions: o, table: table}, report.NewMeter(o.Progress, report.PhaseLocal), nil)
 	defer f.End()
 	if f.choice != nil && f.work != nil && f.work.trust.Strange(*f.choice) {
 		for i := range f.Candidates {

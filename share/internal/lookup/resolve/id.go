@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
@@ -53,7 +52,7 @@ func (q *Request) askOthersWhetherDir(ctx context.Context, c *Candidate, asked m
 	for {
 		live, more, change := q.sources.Current()
 		for _, s := range live {
-			if s.Via() == report.ViaLocal || s.Via() == report.ViaMirror || asked[s.Peer()] || ctx.Err() != nil {
+			if !isPeer(s) || asked[s.Peer()] || ctx.Err() != nil {
 				continue
 			}
 			asked[s.Peer()] = true
@@ -153,92 +152,10 @@ func (q *Request) fillMissingMetadata(c *Candidate, name names.Name, kind names.
 	c.Name = cmp.Or(c.Name, name)
 }
 
-// AskKind asks one source after the other for a manifest of c, until one has it. If no source has a manifest,
-// AskKind returns no error. c then has no name, and gets its kind from a source that stores it as a replica. If no
-// source answers, AskKind returns an error, because a directory would otherwise be saved as a file.
-func (q *Request) AskKind(ctx context.Context, c *Candidate) error {
-	asked := map[peer.ID]bool{}
-	var busy, silent []peer.ID // sources that have refused to answer now, and those that have not answered
-	failures := map[peer.ID]error{}
-	answered := false
-	unsure := error(nil)
-	rounds := 0
-	for {
-		live, more, change := q.sources.Current()
-		held := names.Kind("")
-		for _, s := range live {
-			if s.Via() == report.ViaLocal || s.Via() == report.ViaMirror || asked[s.Peer()] {
-				continue
-			}
-			asked[s.Peer()] = true
-			known, kind, err := q.fillCandidateFromSource(ctx, c, s)
-			failures[s.Peer()] = err
-			switch {
-			case errors.Is(err, network.ErrReset) || errors.Is(err, manifest.ErrBusy):
-				busy = append(busy, s.Peer())
-			case errors.Is(err, context.DeadlineExceeded) || (fetch.MayBeClosing(err) && !q.resolver.Node.Connected(s.Peer())):
-				silent = append(silent, s.Peer())
-			default:
-				answered = true // also if it does not know, or does not speak this protocol
-			}
-			if !answered && err != nil {
-				unsure = report.Errorf("%s does not say whether this is a file or a folder: %w: %w", s.Peer(), report.ErrUnreachable, err)
-			}
-			if known && c.Kind == names.KindFile {
-				q.askOthersWhetherDir(ctx, c, asked)
-			}
-			if known {
-				return nil
-			}
-			if kind == names.KindDir || (kind == names.KindFile && held == "") {
-				held = kind
-			}
-		}
-		if held != "" {
-			c.Kind = held
-			return nil
-		}
-		// A source that the download itself finds later would not be asked for the kind. Only a file can have mirrors.
-		if !more && len(asked)+rounds == 0 && c.Kind == "" && len(q.options.Mirrors) == 0 && ctx.Err() == nil && q.sources.SeekMoreSources(ctx, c.ID) {
-			continue
-		}
-		if !more || len(asked) >= ProbeParallel {
-			again := busy
-			if !answered {
-				again = append(again, silent...)
-			}
-			rounds++
-			if c.Kind != "" || ctx.Err() != nil || (answered && (len(again) == 0 || rounds == kindRounds)) {
-				return ctx.Err()
-			}
-			if len(again) == 0 || rounds == kindRounds {
-				for _, p := range again {
-					q.trail.Failed(p, failures[p])
-				}
-				return unsure // nil: there was no source to ask
-			}
-			for _, p := range again {
-				delete(asked, p)
-			}
-			busy = nil
-			silent = nil
-			chans.Await(ctx, time.After(fetch.BusyRetry))
-			continue
-		}
-		q.meter.Phase(report.PhaseDialling)
-		if err := chans.Await(ctx, change); err != nil {
-			return err
-		}
-	}
-}
-
-// kindRounds is how often AskKind asks a source that is busy. Peers of earlier versions then reset the stream.
-const kindRounds = 3
-
 func (q *Request) fillCandidateFromSource(ctx context.Context, c *Candidate, s fetch.Source) (hasManifest bool, replicaKind names.Kind, err error) {
 	ctx, cancel := patience.WithTimeout(ctx, manifest.AskMax)
 	defer cancel()
-	end, err := manifest.Ask(ctx, q.resolver.Node, peer.AddrInfo{ID: s.Peer()}, wire.MetaRequest{Op: wire.OpID, ID: c.ID.String()},
+	end, err := manifest.AskAndRecord(ctx, q.resolver.Node, q.sources.Table, peer.AddrInfo{ID: s.Peer()}, wire.MetaRequest{Op: wire.OpID, ID: c.ID.String()},
 		func(m report.Manifest, e node.Envelope, how manifest.Provenance) error {
 			if m.ID != c.ID {
 				return &report.CorruptError{ID: c.ID, Reason: "it sent a manifest for other content"}
@@ -266,30 +183,4 @@ func (q *Request) fillCandidateFromSource(ctx context.Context, c *Candidate, s f
 		err = nil
 	}
 	return hasManifest, end.Kind, err
-}
-
-const manifestWait = 2 * time.Second
-
-// ManifestOf looks for the manifest of a directory in the catalog, and at the sources of the directory. This
-// is necessary if the directory was found in the index of a group, because the index has no manifests.
-func (q *Request) ManifestOf(ctx context.Context, id content.ID) (e node.Envelope) {
-	records, _ := q.resolver.Catalog.ByID(id)
-	for _, r := range records {
-		if r.Envelope != nil {
-			return *r.Envelope
-		}
-	}
-	ctx, cancel := patience.WithTimeout(ctx, manifestWait)
-	defer cancel()
-	live, _, _ := q.sources.Current()
-	for _, s := range live {
-		if s.Via() == report.ViaLocal || s.Via() == report.ViaMirror || ctx.Err() != nil {
-			continue
-		}
-		c := Candidate{ID: id, Size: -1}
-		if known, _, _ := q.fillCandidateFromSource(ctx, &c, s); known && c.Kind == names.KindDir {
-			return c.Envelope
-		}
-	}
-	return e
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/manifest"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
@@ -72,8 +73,9 @@ func (r *Resolver) HasLostName(ctx context.Context, link names.What) bool {
 	if err != nil || named.ID == link.ID {
 		return false
 	}
-	linked := slices.Concat(r.askAboutID(ctx, publisher, wire.OpNewest, link.ID), r.askAboutID(ctx, publisher, wire.OpID, link.ID))
-	linked = slices.DeleteFunc(linked, func(m report.Manifest) bool { return m.Publisher != publisher })
+	newest, _ := q.askAboutID(ctx, publisher, wire.OpNewest, link.ID) // after an error, the name does not count as lost
+	same, _ := q.askAboutID(ctx, publisher, wire.OpID, link.ID)
+	linked := slices.DeleteFunc(slices.Concat(newest, same), func(m report.Manifest) bool { return m.Publisher != publisher })
 	hasName := func(m report.Manifest) bool { return m.ID == named.ID || (m.Seq >= named.Seq && m.Name == named.Name) }
 	return len(linked) > 0 && !slices.ContainsFunc(linked, hasName)
 }
@@ -96,7 +98,7 @@ func (q *Request) findNewerVersion(ctx context.Context, linked Candidate) (newes
 	if publisher != q.resolver.Node.ID() {
 		q.awaitSource(ctx, publisher, linked.Envelope.Sender != "")
 	}
-	versions := slices.DeleteFunc(q.resolver.listPresentVersions(ctx, publisher, linked.ID), func(m report.Manifest) bool {
+	versions := slices.DeleteFunc(q.listPresentVersions(ctx, publisher, linked.ID), func(m report.Manifest) bool {
 		return m.Publisher != publisher || m.Kind != linked.Kind || m.Name.Lookup() != linked.Name.Lookup()
 	})
 	if len(versions) != 1 { // two shares may have begun with the same content
@@ -107,7 +109,8 @@ func (q *Request) findNewerVersion(ctx context.Context, linked Candidate) (newes
 
 // listPresentVersions returns the manifests of the shares for which a peer has made a link with this ID. It returns none if
 // the peer can't be asked.
-func (r *Resolver) listPresentVersions(ctx context.Context, publisher peer.ID, linked content.ID) (versions []report.Manifest) {
+func (q *Request) listPresentVersions(ctx context.Context, publisher peer.ID, linked content.ID) (versions []report.Manifest) {
+	r := q.resolver
 	if publisher == r.Node.ID() {
 		records, _ := r.Catalog.ByLinked(linked)
 		for _, own := range records {
@@ -117,25 +120,39 @@ func (r *Resolver) listPresentVersions(ctx context.Context, publisher peer.ID, l
 		}
 		return versions
 	}
-	return r.askAboutID(ctx, publisher, wire.OpNewest, linked)
+
+	table := q.sources.Table
+	terms := q.sources.Terms()
+	for table.IsAwaited(publisher, terms) && table.AwaitTurn(ctx, publisher, terms, nil) == nil {
+		if table.Row(publisher).State == claims.Lost {
+			r.Node.Refresh(ctx, publisher)
+		}
+		versions, err := q.askAboutID(ctx, publisher, wire.OpNewest, linked)
+		if !claims.IsInterruption(err) {
+			return versions
+		}
+		if table.IsStalled() {
+			table.NoteWaiting(q.meter, publisher, terms)
+		}
+	}
+	return nil
 }
 
-// askAboutID returns the manifests with which a connected peer answers a request about a content; none after an error.
-func (r *Resolver) askAboutID(ctx context.Context, publisher peer.ID, op string, id content.ID) (versions []report.Manifest) {
-	if !r.Node.Connected(publisher) {
-		return nil
-	}
+// askAboutID returns the manifests with which a source answers a request about a content; none after an error.
+func (q *Request) askAboutID(ctx context.Context, publisher peer.ID, op string, id content.ID) (versions []report.Manifest, err error) {
 	ctx, cancel := patience.WithTimeout(ctx, manifest.AskMax)
 	defer cancel()
+
+	table := q.sources.Table
 	request := wire.MetaRequest{Op: op, ID: id.String()}
-	_, err := manifest.AskConnected(ctx, r.Node, peer.AddrInfo{ID: publisher}, request, func(m report.Manifest, _ node.Envelope, _ manifest.Provenance) error {
+	_, err = manifest.AskAndRecord(ctx, q.resolver.Node, table, table.AddrInfo(publisher), request, func(m report.Manifest, _ node.Envelope, _ manifest.Provenance) error {
 		versions = append(versions, m)
 		return nil
 	})
 	if err != nil {
-		return nil
+		return nil, err
 	}
-	return versions
+	return versions, nil
 }
 
 func isWatched(m report.Manifest) bool { return m.Watched != nil && *m.Watched }

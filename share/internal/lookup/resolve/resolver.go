@@ -11,6 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/trust"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -80,6 +81,9 @@ type Options struct {
 	AnyMirrors bool
 	// PrefersOwn is for reading without a download. If this peer publishes the name itself, no contact or stranger is waited for.
 	PrefersOwn bool
+
+	table *claims.Table // of the command; nil: a new one
+	terms claims.Terms
 }
 
 // Request resolves one name, link or content ID. It is not safe for concurrent use.
@@ -99,6 +103,8 @@ type Request struct {
 // NewRequest returns a request that adds the sources it finds to the set of one download.
 // It also reports its progress through this set. The caller closes the request.
 func (r *Resolver) NewRequest(w names.What, o Options, sourceSet *fetch.SourceSet) *Request {
+	o.table = sourceSet.Table
+	o.terms = sourceSet.Terms()
 	return &Request{resolver: r, what: w, options: o, meter: sourceSet.Meter, sources: sourceSet, trail: sourceSet.Trail(),
 		mirrors: map[content.ID][]string{}, outcome: &Outcome{}}
 }

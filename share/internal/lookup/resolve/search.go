@@ -18,6 +18,7 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/manifest"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
@@ -28,11 +29,13 @@ import (
 // search is one running search for a name. It collects manifests from all sources. tiers.go evaluates them.
 type search struct {
 	resolver *Resolver
+	table    *claims.Table
 	trail    *report.Trail
 	name     names.Name
 	prefix   string // beginning of the requested ID; empty: any
 	from     peer.ID
 	peers    []peer.AddrInfo // peers that the request names
+	earlier  []peer.AddrInfo // peers that have claimed the name in an earlier search of the command, and were reached
 	known    []peer.ID       // publishers that are asked directly
 	meter    *report.Meter
 	settled  atomic.Bool     // the search has chosen the content, so further answers are not reported as progress
@@ -76,15 +79,16 @@ type question struct {
 func (q *question) wasInterrupted() bool {
 	select {
 	case <-q.done:
-		return fetch.MayBeClosing(q.err)
+		return claims.MayBeClosing(q.err)
 	default:
 		return false
 	}
 }
 
-func (r *Resolver) newSearch(name names.Name, m *report.Meter, t *report.Trail) *search {
+func (r *Resolver) newSearch(name names.Name, table *claims.Table, m *report.Meter, t *report.Trail) *search {
 	return &search{
 		resolver: r,
+		table:    table,
 		trail:    t,
 		name:     name,
 		meter:    m,
@@ -225,6 +229,9 @@ func (s *search) askPeersLANAndDHT(ctx context.Context) {
 	for _, p := range s.peers {
 		g.Go(func() { s.askNamedPeer(ctx, p) })
 	}
+	for _, p := range s.earlier {
+		g.Go(func() { s.askPeer(ctx, p, false, nil) })
+	}
 	g.Go(func() { s.askLAN(&g) })
 	g.Go(func() { s.askDHT(ctx, &g) })
 	g.Wait()
@@ -266,6 +273,7 @@ func (s *search) askNeighbor(p peer.AddrInfo, g *sync.WaitGroup) bool {
 	}
 
 	s.trail.Found(p, report.FoundLAN)
+	s.table.RecordHeard(p.ID)
 	g.Go(func() { s.askPeer(s.lan, p, true, &s.near) })
 	return true
 }
@@ -347,6 +355,10 @@ func (s *search) countAndAdmitProvider(p peer.ID, a *askLimiter) (mayAsk bool) {
 // already, askPeer waits for that answer. It asks again only if the first request failed because no address of p
 // was known, and one is known now, or if p may have been closing, and has answered on the local network since.
 func (s *search) askPeer(ctx context.Context, p peer.AddrInfo, found bool, a *askLimiter) error {
+	if a != nil || p.ID == s.from { // the other known publishers are asked for every name
+		s.table.Claim(p)
+	}
+
 	q, other := s.registerPeerRequest(p, found, nil)
 	for other != nil {
 		if err := chans.Await(ctx, other.done); err != nil {
@@ -412,9 +424,9 @@ func (s *search) registerPeerRequest(p peer.AddrInfo, found bool, failed *questi
 // requestManifests asks p, and records the manifests in its answer.
 func (s *search) requestManifests(ctx context.Context, p peer.AddrInfo, found bool) error {
 	request := wire.MetaRequest{Op: wire.OpName, Key: hex.EncodeToString(s.name.Key())}
-	var claims []claim
+	var answered []claim
 	var reached node.Via
-	told, err := manifest.Ask(ctx, s.resolver.Node, p, request, func(m report.Manifest, e node.Envelope, how manifest.Provenance) error {
+	told, err := manifest.AskAndRecord(ctx, s.resolver.Node, s.table, p, request, func(m report.Manifest, e node.Envelope, how manifest.Provenance) error {
 		reached = how.Via
 		if m.Name.Lookup() != s.name.Lookup() {
 			return &report.CorruptError{ID: m.ID, Peer: p.ID, Reason: "it sent a manifest for another name"}
@@ -422,7 +434,7 @@ func (s *search) requestManifests(ctx context.Context, p peer.AddrInfo, found bo
 
 		s.trail.Told(p.ID, m.Issued)
 		if s.acceptsPublisher(m.Publisher) {
-			claims = append(claims, claim{
+			answered = append(answered, claim{
 				manifest: m,
 				envelope: e,
 				holders:  []peer.AddrInfo{p},
@@ -434,10 +446,13 @@ func (s *search) requestManifests(ctx context.Context, p peer.AddrInfo, found bo
 		return nil
 	})
 	unread := told.CheckUsable(p.ID)
-	s.trail.Reached(s.resolver.Node, p.ID, reached, cmp.Or(err, unread))
+	wasNeedless := errors.Is(err, context.Canceled) && s.table.Row(p.ID).State == claims.Connected // p may be a source by now
+	if !wasNeedless {
+		s.trail.Reached(s.resolver.Node, p.ID, reached, cmp.Or(err, unread))
+	}
 
 	if err == nil { // use the manifests only if the whole answer is valid
-		s.recordClaimsOfPeer(p.ID, claims, found)
+		s.recordClaimsOfPeer(p.ID, answered, found)
 		err = unread
 	}
 
@@ -466,12 +481,11 @@ func (s *search) requestManifests(ctx context.Context, p peer.AddrInfo, found bo
 
 // recordClaimsOfPeer records the valid answer of p. If a claim matches the request, the search ends soon; see
 // startSearchDeadlines. The argument found is that of askPeer.
-func (s *search) recordClaimsOfPeer(p peer.ID, claims []claim, found bool) {
-	claims = s.limitClaims(claims)
+func (s *search) recordClaimsOfPeer(p peer.ID, answered []claim, found bool) {
 	network := node.NetworkOf(s.resolver.Node.AddrOf(p))
 
 	anyMatches := false
-	for _, c := range claims {
+	for _, c := range s.limitClaims(answered) {
 		c.networks = []netip.Prefix{network}
 		accepted := s.recordClaim(c)
 		if accepted && strings.HasPrefix(c.manifest.ID.Hex(), s.prefix) {

@@ -16,6 +16,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/store/trust"
 	"github.com/p2pshare/p2pshare/share/internal/tests/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/manifest"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
@@ -59,7 +60,7 @@ func TestForeignManifestsDoNotShortenTheSearchForOnePublishers(t *testing.T) {
 		want bool
 	}{{"", true}, {publisher, true}, {sharetest.ID(t, sharetest.Key(t, 2)), false}} {
 		called := false
-		s := resolver.newSearch("x", report.NewMeter(nil, report.PhaseDHT), nil)
+		s := resolver.newSearch("x", claims.NewTable(nil), report.NewMeter(nil, report.PhaseDHT), nil)
 		s.from = test.from
 		s.first = func() { called = true }
 		if err := s.askPeer(t.Context(), eager.AddrInfo(), true, &s.wide); err != nil {
@@ -72,7 +73,7 @@ func TestForeignManifestsDoNotShortenTheSearchForOnePublishers(t *testing.T) {
 }
 
 func TestProviderThatIsFoundInTwoWaysCountsOnce(t *testing.T) {
-	s := new(Resolver).newSearch("x", report.NewMeter(nil, report.PhaseLAN), nil)
+	s := new(Resolver).newSearch("x", claims.NewTable(nil), report.NewMeter(nil, report.PhaseLAN), nil)
 	s.countAndAdmitProvider("ann", &s.near)
 	s.countAndAdmitProvider("ann", &s.wide)
 	s.countAndAdmitProvider("bob", &s.wide)

@@ -12,8 +12,10 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -103,6 +105,10 @@ func (r *Resolver) Search(ctx context.Context, w names.What, o Options, m *repor
 	if w.Group != "" || !w.At.IsZero() {
 		return r.searchGroups(ctx, w, m, trail)
 	}
+
+	if o.table == nil {
+		o.table = r.Engine.NewTable()
+	}
 	f := &Outcome{}
 	err = fetch.RepeatSearch(ctx, r.SearchMax, m, func(round fetch.Round) (err error) {
 		f.End()
@@ -111,14 +117,58 @@ func (r *Resolver) Search(ctx context.Context, w names.What, o Options, m *repor
 			f.End()
 			f, err = r.searchTiers(ctx, w, o, trust, round, trail)
 		}
+
+		again := fetch.Round{Max: r.SearchMax, Meter: report.NewMeter(nil, report.PhaseLocal)}
+		for f.lacksSource(err) && r.awaitLostClaimers(ctx, o, m) {
+			f.End()
+			f, err = r.searchTiers(ctx, w, o, trust, again, trail)
+		}
 		return err
 	})
 	return f, err
 }
 
+// lacksSource reports whether a round of Search, which has ended with err, may have had another result if more devices had answered.
+func (f *Outcome) lacksSource(err error) bool {
+	switch {
+	case errors.Is(err, ErrWithdrawn):
+		return false
+	case err != nil:
+		return errors.Is(err, report.ErrNotFound) || errors.Is(err, report.ErrUnreachable)
+	}
+	return !slices.ContainsFunc(f.Candidates, func(c Candidate) bool { return len(c.Holders) > 0 || c.indexed != nil })
+}
+
+// awaitLostClaimers returns true when it is time to ask a device again that has claimed the name, and was lost before its answer.
+func (r *Resolver) awaitLostClaimers(ctx context.Context, o Options, m *report.Meter) (mayAsk bool) {
+	lost := slices.DeleteFunc(o.table.ListClaimers(claims.Lost), func(id peer.ID) bool { return !o.table.IsAwaited(id, o.terms) })
+	if len(lost) == 0 || ctx.Err() != nil {
+		return false
+	}
+
+	due := o.table.FindNextDial(lost, o.terms)
+	if end, ok := fetch.SearchDeadline(ctx); ok && time.Until(end) < max(time.Until(due), 0)+2*r.SearchMax {
+		return false // fetch.RepeatSearch fits the last rounds into the time that is left
+	}
+	if o.table.IsStalled() {
+		o.table.NoteWaiting(m, lost[0], o.terms)
+	}
+	chans.Await(ctx, time.After(time.Until(due)))
+
+	var refreshing sync.WaitGroup
+	for _, id := range lost {
+		refreshing.Go(func() { r.Node.Refresh(ctx, id) })
+	}
+	refreshing.Wait()
+	return true
+}
+
 // searchTiers is one round of Search.
 func (r *Resolver) searchTiers(ctx context.Context, w names.What, o Options, trust report.Trust, round fetch.Round, trail *report.Trail) (_ *Outcome, err error) {
-	s := r.newSearch(w.Name, round.Meter, trail)
+	s := r.newSearch(w.Name, o.table, round.Meter, trail)
+	for _, id := range o.table.ListClaimers(claims.Connected, claims.Lost) {
+		s.earlier = append(s.earlier, o.table.AddrInfo(id))
+	}
 	s.prefix = w.Prefix
 	s.from = o.From
 	s.peers = slices.Concat(o.Peers, w.Peers)

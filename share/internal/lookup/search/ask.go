@@ -10,7 +10,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/manifest"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -22,7 +22,7 @@ func (s *search) dialAndAsk(ctx context.Context, p peer.AddrInfo, where string, 
 	defer cancel()
 	err := s.searcher.Node.Dial(ctx, p)
 	dialled(err == nil)
-	isNeighborClosing := where == whereLAN && fetch.MayBeClosing(err) // it was heard a moment ago
+	isNeighborClosing := where == whereLAN && claims.MayBeClosing(err) // it was heard a moment ago
 	if isNeighborClosing || wire.IsHangUp(err) {
 		chans.Await(ctx, time.After(wire.TakeoverPause))
 		err = s.searcher.Node.Dial(ctx, p)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/internal/lookup/resolve"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -95,7 +96,12 @@ func (q *inquiry) interpretFolder(ctx context.Context, parts []string) (report.M
 	if err != nil || m.Doubt != "" || q.hasOwnName(parts[0]) {
 		return m, err
 	}
-	_, err = q.Resolver.Find(ctx, folder, resolve.FindOptions{Peers: q.options.Peers, Any: true})
+
+	table := claims.TableOf(ctx)
+	_, err = q.Resolver.FindAndRecord(ctx, table, folder, resolve.FindOptions{Peers: q.options.Peers, Any: true})
+	if table != nil && len(table.ListClaimers(claims.Lost)) > 0 {
+		return m, nil // the download waits for that device
+	}
 	if errors.Is(err, report.ErrNotFound) || errors.Is(err, report.ErrUnreachable) {
 		return report.Meaning{}, &report.UnknownOwnerError{First: parts[0], Rest: parts[1], Search: err}
 	}

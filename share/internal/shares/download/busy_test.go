@@ -47,8 +47,11 @@ func TestGetWaitsForAPeerThatResetsStreams(t *testing.T) {
 // TestGetAsksAgainWhatAnIDIs gets a directory by its ID from a source that is too busy to say that it is a directory.
 // Its listing must not be saved as a file.
 func TestGetAsksAgainWhatAnIDIs(t *testing.T) {
-	testset.Long(t, "waits for seconds")
 	t.Parallel()
+	peertest.Simulate(t, getFromPeerThatDoesNotSayWhatAnIDIs)
+}
+
+func getFromPeerThatDoesNotSayWhatAnIDIs(t *testing.T) {
 	listing := names.AppendEntry(nil, names.Entry{Path: "empty", Kind: names.KindDir})
 	sharer := peertest.NewLiar(t, listing, peertest.NoLie)
 	p := peertest.Start(t, nil, peertest.Handlers{wire.DataProtocol: sharer.Serve,

@@ -57,16 +57,17 @@ func getFromClosingPeer(t *testing.T, what string, data []byte, c *closing) {
 	if got, err := getter.Get(t, what, o); err != nil || got.Name != "minutes.txt" {
 		t.Errorf("Get = %q, %v; want minutes.txt", got.Name, err)
 	}
-	if c.began.Load() == nil {
-		t.Error("the source has never closed")
+	if count := c.count.Load(); count < 5 || count > 200 {
+		t.Errorf("the source has closed %d times, want many, with growing pauses", count)
 	}
 }
 
-// closing is the one half second in which a peer hangs up on all protocols.
+// closing is the minute in which a peer hangs up on all protocols, as often as it is asked.
 type closing struct {
 	hangUp     func(network.Stream) error
 	beginsWith protocol.ID // its first request is the first to fail
 	began      atomic.Pointer[time.Time]
+	count      atomic.Int64
 }
 
 type streamHandler = func(context.Context, network.Stream) error
@@ -79,7 +80,8 @@ func (c *closing) interrupt(answer streamHandler) streamHandler {
 			c.began.CompareAndSwap(nil, &now)
 		}
 
-		if began := c.began.Load(); began != nil && now.Sub(*began) < 500*time.Millisecond {
+		if began := c.began.Load(); began != nil && now.Sub(*began) < time.Minute {
+			c.count.Add(1)
 			return c.hangUp(s)
 		}
 		return answer(ctx, s)

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/lookup/resolve"
@@ -19,7 +18,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/names"
-	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // saveAndReshareTree saves the files that t selects. A new directory is built as .NAME.p2p-part and renamed when it is
@@ -51,6 +49,7 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 	if t.Attrs != nil {
 		defer t.Attrs.Discard()
 	}
+	t.IsOwnerOnly = d.lacksAttrs
 
 	if real := d.findRealTarget(c, t, at); real != "" {
 		parent, err := d.openTargetParent(filepath.Dir(real))
@@ -135,12 +134,8 @@ func (d *Download) isInsideCopy(at target, list *listing.File) bool {
 	return hasFile && len(others) == 0
 }
 
-// attrsWait is how long to wait for more bytes of the attributes. The wait is short, because it delays the
-// download of the files, which are more important.
-const attrsWait = 10 * time.Second
-
 // fetchAttrsByID implements Kind.FetchAttrs for attributes that are a content of their own. The ID is zero if there
-// are none. If they can't be downloaded, the files are saved without them.
+// are none. If no reachable device has them, the files are saved for their owner alone.
 func (d *Download) fetchAttrsByID(ctx context.Context, id content.ID, checked *listing.File) (*listing.File, error) {
 	if id.IsZero() {
 		return nil, nil
@@ -156,10 +151,14 @@ func (d *Download) fetchAttrsByID(ctx context.Context, id content.ID, checked *l
 		return f, nil
 	}
 	f.Discard()
-	if ctx.Err() == nil {
-		d.Meter.Note("the files' times and modes could not be restored: %s", names.Escape(err.Error()))
+
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
 	}
-	return nil, ctx.Err()
+
+	d.lacksAttrs = true
+	d.Meter.Note("the files' times and modes could not be restored: %s", names.Escape(err.Error()))
+	return nil, nil
 }
 
 // downloadAttrs writes the attributes to f. If only those of one file are needed, it downloads little more than these.
@@ -173,20 +172,12 @@ func (d *Download) downloadAttrs(ctx context.Context, id content.ID, f *listing.
 		defer arriving.Discard()
 	}
 
-	waiting, cancel := context.WithCancel(ctx)
-	defer cancel()
-	sink := attrsSink{listing.Sink{File: arriving}, time.AfterFunc(attrsWait, cancel)}
-	defer sink.wait.Stop()
-
-	whole := &fetch.Fetch{Sources: d.sources, Meter: d.Meter, ID: id, Size: -1, Sink: sink, Dials: ctx}
+	ctx = fetch.WithoutSearchDeadline(ctx) // the files can be saved without them
+	whole := &fetch.Fetch{Sources: d.sources, Meter: d.Meter, ID: id, Size: -1, Sink: attrsSink{listing.Sink{File: arriving}}, Dials: ctx}
 	if d.onlyAttrsOf != "" {
-		err = (&listing.Download{Fetch: whole, File: arriving}).CopyAttrsOf(waiting, d.onlyAttrsOf, f)
-	} else {
-		_, err = whole.Run(waiting)
+		return (&listing.Download{Fetch: whole, File: arriving}).CopyAttrsOf(ctx, d.onlyAttrsOf, f)
 	}
-	if err != nil && waiting.Err() != nil {
-		return fmt.Errorf("no data received for %s: %w", attrsWait, report.ErrUnreachable)
-	}
+	_, err = whole.Run(ctx)
 	return err
 }
 
@@ -204,20 +195,12 @@ func checkAttrs(f, checked *listing.File) error {
 	return nil
 }
 
-// attrsSink writes attributes to their file, and restarts the timer whenever data arrives.
-type attrsSink struct {
-	listing.Sink
-	wait *time.Timer
-}
+// attrsSink writes attributes to their file.
+type attrsSink struct{ listing.Sink }
 
 func (s attrsSink) Admit(size int64) error {
 	if size > listing.SizeMax {
 		return fmt.Errorf("%w: they are larger than %d bytes", disk.ErrBadAttrs, listing.SizeMax)
 	}
 	return nil
-}
-
-func (s attrsSink) Write(index int64, data []byte) error {
-	s.wait.Reset(attrsWait)
-	return s.Sink.Write(index, data)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/listing"
 	"github.com/p2pshare/p2pshare/share/internal/store/saving"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 	"github.com/p2pshare/p2pshare/share/seal"
@@ -26,11 +27,12 @@ type Item struct {
 	Private    bool       // only its owner may read the original
 	Executable bool
 
-	From   peer.ID     // the peer that has made the item; empty: unknown
-	Sender string      // the name of the peer that sends it, for messages to the user
-	Number int         // number in the file name, as in "talk (2).mp4"; 0 or 1: none
-	InHome bool        // it may be saved in the data directory
-	Sealed *SealedItem // nil: the item is not encrypted
+	From   peer.ID       // the peer that has made the item; empty: unknown
+	Sender string        // the name of the peer that sends it, for messages to the user
+	Table  *claims.Table // common to all items of an offer; may be nil
+	Number int           // number in the file name, as in "talk (2).mp4"; 0 or 1: none
+	InHome bool          // it may be saved in the data directory
+	Sealed *SealedItem   // nil: the item is not encrypted
 	Picked PickedPart
 
 	// AdmitEntries, if set, is called with the number of entries that a directory will create. An error refuses the directory.
@@ -45,7 +47,7 @@ type SealedItem struct {
 
 // GetItem downloads an item from o.Peers. The copy is for this peer alone.
 func (dl *Downloader) GetItem(ctx context.Context, item Item, o Options) (Got, error) {
-	d := dl.NewDownload(names.What{ID: item.ID, Kind: item.Kind}, o) // without the name, because the user has not chosen it
+	d := dl.NewDownload(names.What{ID: item.ID, Kind: item.Kind}, o, item.Table) // without the name, because the user has not chosen it
 	d.sizeExact = true
 	d.copyNumber = item.Number
 	d.inHome = item.InHome
@@ -54,7 +56,7 @@ func (dl *Downloader) GetItem(ctx context.Context, item Item, o Options) (Got, e
 
 	var kind Kind = directKind{PlainKind{d}, item}
 	if s := item.Sealed; s != nil {
-		data := reader.ResolvedFromSender(s.Data, o.Peers, d.sources.Patience(), d.selfOnlyScope())
+		data := reader.ResolvedFromSender(s.Data, o.Peers, d.sources.Terms().Patience, d.selfOnlyScope())
 		kind = &sealedKind{Kind: kind, d: d, head: s.Head, data: data}
 	}
 	return d.Run(ctx, kind)
@@ -76,9 +78,10 @@ func (o directKind) FindContent(ctx context.Context) (c resolve.Candidate, err e
 	}
 	o.private = o.item.Private
 	o.executable = o.item.Executable
-	o.sources.RestrictToSender(o.item.Sender)
+	o.sources.RestrictToSender()
 	o.sources.ExpectBytes(ctx, o.item.Size)
 	for _, p := range o.options.Peers {
+		o.sources.Table.SetName(p.ID, o.item.Sender)
 		o.sources.TryPeer(ctx, p)
 	}
 	return resolve.Candidate{ID: o.item.ID, Name: o.item.Name, Kind: o.item.Kind, Size: o.item.Size}, nil

@@ -42,6 +42,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/store/saving"
 	"github.com/p2pshare/p2pshare/share/internal/store/trust"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -133,6 +134,7 @@ type Download struct {
 	private     bool                                // the file is private, or may be
 	executable  bool                                // the file is a program
 	selected    disk.Attrs                          // of the file that options.Path selects
+	lacksAttrs  bool                                // the directory has attributes, but no reachable device has sent them
 	onlyAttrsOf names.Path                          // the one file whose attributes are needed; empty: all
 	sizeExact   bool                                // the content must have the size of its Candidate
 	copyNumber  int                                 // number in the file name, as in "talk (2).mp4"; 0 or 1: none
@@ -156,12 +158,13 @@ type Download struct {
 // move to another network.
 const patienceDefault = 5 * time.Minute
 
-// NewDownload prepares a download. The caller must call its method Run, once.
-func (dl *Downloader) NewDownload(w names.What, o Options) *Download {
+// NewDownload prepares a download. table is that of the command, or nil if the download is all of it. The caller must call the
+// method Run, once.
+func (dl *Downloader) NewDownload(w names.What, o Options, table *claims.Table) *Download {
 	m := report.NewMeter(o.Progress, report.PhaseLocal)
 	m.Messages = report.NoteReceiver(o.NoteMessage, o.Note)
 
-	sourceSet := dl.Engine.NewSourceSet(m, chooseSourceOptions(o))
+	sourceSet := dl.Engine.NewSourceSet(m, chooseSourceOptions(o, table))
 	request := dl.Resolver.NewRequest(w, resolve.Options{
 		FindOptions: resolve.FindOptions{Peers: o.Peers, From: o.From, Any: o.Any, AcceptChange: o.AcceptChange},
 		Strict:      o.Strict,
@@ -182,8 +185,8 @@ func (dl *Downloader) NewDownload(w names.What, o Options) *Download {
 }
 
 // chooseSourceOptions leaves the audience open, because downloadContent only learns it from the sources.
-func chooseSourceOptions(o Options) fetch.SourceOptions {
-	chosen := fetch.SourceOptions{Patience: cmp.Or(o.Patience, patienceDefault), InBackground: o.InBackground}
+func chooseSourceOptions(o Options, table *claims.Table) fetch.SourceOptions {
+	chosen := fetch.SourceOptions{Table: table, Patience: cmp.Or(o.Patience, patienceDefault), InBackground: o.InBackground}
 	if o.RateMax > 0 {
 		chosen.Pace = new(fetch.Limiter)
 		chosen.Pace.SetRate(max(o.RateMax, fetch.LimitMin))
@@ -233,6 +236,9 @@ func (d *Download) Run(whole context.Context, kind Kind) (Got, error) {
 	d.addSourcesToResult(&got)
 	return got, err
 }
+
+// HasLostSource reports whether a device that was reached has gone offline, and is not back.
+func (d *Download) HasLostSource() bool { return len(d.sources.Table.ListClaimers(claims.Lost)) > 0 }
 
 // noteAfterSuccess gives the user the notes that only matter if the download has succeeded.
 func (d *Download) noteAfterSuccess(ctx context.Context, got Got) {

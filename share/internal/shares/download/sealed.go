@@ -36,7 +36,7 @@ func (s *sealedKind) SaveContent(ctx context.Context, c resolve.Candidate) (got 
 	d.sizeExact = true
 	d.openPlain = s.openPlaintextFile
 	if replica := c.Sealed(); replica != nil {
-		s.data, err = d.Opener.DataOf(ctx, replica, c.Holders, reader.Options{StallMax: d.sources.Patience()})
+		s.data, err = d.Opener.DataOf(ctx, replica, c.Holders, reader.Options{StallMax: d.sources.Terms().Patience})
 		if err != nil {
 			return got, err
 		}
@@ -71,7 +71,7 @@ func (s *sealedKind) downloadDir(ctx context.Context, c resolve.Candidate) (Got,
 // openDecryptedData sets s.plain, which can be read until the caller closes the result.
 func (s *sealedKind) openDecryptedData(ctx context.Context) (data *reader.Reader, err error) {
 	s.d.readsThroughCache = true
-	s.plain, data, err = s.d.Opener.OpenData(ctx, s.head, s.data, reader.Options{StallMax: s.d.sources.Patience()})
+	s.plain, data, err = s.d.Opener.OpenData(ctx, s.head, s.data, reader.Options{StallMax: s.d.sources.Terms().Patience})
 	return data, err
 }
 

@@ -10,18 +10,22 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/node/limit"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 )
 
 // A peer with node.RoleVisitor ends with its download. If the sharer has left, it may then take the only copy of some chunk groups away.
-// So it keeps seeding until nobody downloads from it, or another peer says that it serves the whole share.
+// So it keeps seeding until the others have reported their end, or another peer says that it serves the whole share. Their silence
+// means nothing, because the network may be away for a moment.
 
 const (
 	// A download stays at most as long as it has taken, or stayMin if that is longer.
 	stayMin = time.Minute
-	// idleMax is how long nobody may download from a stay. The others need that time to make a source of a holder.
+	// idleMax is how long a stay goes on when nobody needs it. A peer that it does not know may be about to download from it.
 	idleMax = time.Second
+	// endsMax is the number of peers whose last reports are remembered. One swarm has far fewer.
+	endsMax = 4096
 	// answerMax is how long a peer may take to say that it stays. A sharer waits some seconds if it may be leaving.
 	answerMax = 4 * time.Second
 )
@@ -32,6 +36,8 @@ type stay struct {
 	isNamed func(wire.ShareRef, peer.ID) bool // whether a peer means the same share
 	last    wire.Progress
 	swarm   []peer.ID
+	others  []peer.ID // those of the swarm that may still be downloading; guarded by stays.mu
+	began   time.Time // the download
 	seeding *fetch.Seeding
 	until   time.Time
 
@@ -40,8 +46,39 @@ type stay struct {
 }
 
 type stays struct {
-	mu   sync.Mutex
-	list []*stay // guarded by mu
+	mu   sync.Mutex // guards the fields below
+	list []*stay
+	ends map[reportedEnd]time.Time
+}
+
+// reportedEnd names a download of another peer that has sent its last report.
+type reportedEnd struct {
+	by    peer.ID
+	share wire.ShareRef
+}
+
+// RecordEnd records that a peer has ended its download of a share, so that no stay waits for it.
+func (dl *Downloader) RecordEnd(share wire.ShareRef, by peer.ID) {
+	all := &dl.stays
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.ends == nil {
+		all.ends = map[reportedEnd]time.Time{}
+	}
+	limit.MakeRoom(all.ends, endsMax) // a stay then lasts its whole time
+	all.ends[reportedEnd{by, share}] = time.Now()
+}
+
+// isAwaitingOthers reports whether a peer that s stays for has not reported its end.
+func (all *stays) isAwaitingOthers(s *stay) bool {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for end, at := range all.ends {
+		if i := slices.Index(s.others, end.by); i >= 0 && !at.Before(s.began) && s.isNamed(end.share, end.by) {
+			s.others = slices.Delete(s.others, i, i+1)
+		}
+	}
+	return len(s.others) > 0
 }
 
 // listOpen forgets those that have run out of time.
@@ -84,6 +121,8 @@ func (d *Download) stayIfNeeded(last wire.Progress, took time.Duration) {
 		isNamed: func(ref wire.ShareRef, by peer.ID) bool { return ref.Proves(by, id, name) },
 		last:    last,
 		swarm:   swarm,
+		others:  d.sources.ListUnfinished(),
+		began:   time.Now().Add(-took),
 		seeding: d.seeding,
 		until:   time.Now().Add(limitStay(took)),
 	})
@@ -124,9 +163,10 @@ func (dl *Downloader) stayWhileNeeded(ctx context.Context, s *stay, countUploads
 	defer end()
 	until, _ := ctx.Deadline()
 
+	isNeeded := func() bool { return dl.stays.isAwaitingOthers(s) || countUploads() > 0 }
 	watching.Go(func() {
 		defer end()
-		awaitIdle(ctx, countUploads)
+		awaitIdle(ctx, isNeeded)
 	})
 
 	if dl.findReplacement(ctx, s, wire.StaysOn, wire.StaysBriefly) {
@@ -135,7 +175,7 @@ func (dl *Downloader) stayWhileNeeded(ctx context.Context, s *stay, countUploads
 	s.offeredUntil.Store(&until)
 
 	for isExplained := false; ctx.Err() == nil; {
-		if !isExplained && countUploads() > 0 {
+		if !isExplained && isNeeded() {
 			isExplained = true
 			explain(until)
 		}
@@ -145,11 +185,11 @@ func (dl *Downloader) stayWhileNeeded(ctx context.Context, s *stay, countUploads
 	}
 }
 
-// awaitIdle returns when nobody has downloaded from this peer for idleMax.
-func awaitIdle(ctx context.Context, countUploads func() int64) {
+// awaitIdle returns when nobody has needed this peer for idleMax.
+func awaitIdle(ctx context.Context, isNeeded func() bool) {
 	neededAt := time.Now()
 	for tick := time.Tick(idleMax / 10); time.Since(neededAt) < idleMax && chans.Await(ctx, tick) == nil; {
-		if countUploads() > 0 {
+		if isNeeded() {
 			neededAt = time.Now()
 		}
 	}

@@ -51,35 +51,28 @@ func (s *Server) serveProgress(ctx context.Context, stream network.Stream) error
 
 // findShare returns false if the peer may not download the share, or this peer does not serve it.
 func (p *progressServer) findShare() (report.Share, bool) {
-	if p.Visitor || p.Book.Blocked(p.from.ID, content.ID{}) {
+	if p.Book.Blocked(p.from.ID, content.ID{}) {
 		return report.Share{}, false
 	}
 	r, ok := p.Access.FindNamedShare(p.share, p.from)
 	return r.Share, ok && !p.Book.Blocked(p.from.ID, r.ID)
 }
 
-// awaitEnd records the reports, and returns the answer to the last one. For a share that this peer does not serve, it returns at once.
+// awaitEnd records the reports, and returns the answer to the last one. For a share that this peer does not serve, it returns at
+// once, unless this peer is a visitor, which may stay until the download has ended.
 func (p *progressServer) awaitEnd(ctx context.Context) (wire.Stay, error) {
+	if p.Visitor {
+		return p.awaitEndAsVisitor()
+	}
 	share, isServed := p.findShare()
 	if !isServed {
-		if p.StaysFor(p.share, p.from.ID) {
-			return wire.StaysBriefly, nil
-		}
 		return wire.StaysNot, nil
 	}
 
 	r := p.beginReports(share)
 	defer p.endReports(r)
-	for hasEnded := false; !hasEnded; {
-		if err := p.stream.SetReadDeadline(time.Now().Add(wire.SwarmIdle)); err != nil {
-			return wire.StaysNot, err
-		}
-		progress, err := wire.ReadProgress(p.in)
-		if err != nil {
-			return wire.StaysNot, err
-		}
-		p.recordProgress(r, progress)
-		hasEnded = progress.End != ""
+	if err := p.readReports(func(progress wire.Progress) { p.recordProgress(r, progress) }); err != nil {
+		return wire.StaysNot, err
 	}
 
 	if err := p.awaitUser(ctx, r.crowd); err != nil {
@@ -89,6 +82,36 @@ func (p *progressServer) awaitEnd(ctx context.Context) (wire.Stay, error) {
 		return wire.StaysNot, nil
 	}
 	return wire.StaysOn, nil
+}
+
+func (p *progressServer) awaitEndAsVisitor() (wire.Stay, error) {
+	if err := p.readReports(func(wire.Progress) {}); err != nil {
+		return wire.StaysNot, err
+	}
+
+	p.RecordEnd(p.share, p.from.ID)
+	if p.StaysFor(p.share, p.from.ID) {
+		return wire.StaysBriefly, nil
+	}
+	return wire.StaysNot, nil
+}
+
+// readReports calls use with each report, up to the last one.
+func (p *progressServer) readReports(use func(wire.Progress)) error {
+	for {
+		if err := p.stream.SetReadDeadline(time.Now().Add(wire.SwarmIdle)); err != nil {
+			return err
+		}
+		progress, err := wire.ReadProgress(p.in)
+		if err != nil {
+			return err
+		}
+
+		use(progress)
+		if progress.End != "" {
+			return nil
+		}
+	}
 }
 
 // beginReports returns a receiver outside of all crowds if there is no room.

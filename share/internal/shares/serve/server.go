@@ -65,7 +65,9 @@ type Config struct {
 	DownloadEnded func(by peer.ID, s report.Share, hasAll bool)
 	// StaysFor reports whether a finished download of this share stays for a swarm that the peer belongs to.
 	StaysFor func(wire.ShareRef, peer.ID) bool
-	Log      *slog.Logger
+	// RecordEnd is called on a visitor when a peer has ended its download of a share.
+	RecordEnd func(wire.ShareRef, peer.ID)
+	Log       *slog.Logger
 }
 
 // Server answers the requests of other peers. Its methods are safe for concurrent use.

@@ -205,6 +205,9 @@ func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) er
 	modes := func(p names.Path, local string) func(string) fs.FileMode {
 		below := strings.Count(local, "/")
 		return func(dir string) fs.FileMode {
+			if f.tree.IsOwnerOnly {
+				return f.tree.Attrs.DirMode("")
+			}
 			above := string(p)
 			for range below - strings.Count(dir, "/") {
 				above = path.Dir(above)
@@ -214,6 +217,9 @@ func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) er
 	}
 	err := f.tree.forEachWantedEntry(func(e names.Entry, local string) error {
 		own := attrs.Of(e.Path)
+		if f.tree.IsOwnerOnly {
+			own = disk.OwnerOnly
+		}
 		if f.tree.store != nil {
 			own = f.tree.store.AttrsOf(local)
 		}

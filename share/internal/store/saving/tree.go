@@ -27,6 +27,7 @@ type Tree struct {
 	Size, Files int64         // totals of the wanted files; after Save, Size lacks LinkedSize
 	LinkedSize  int64         // after Save: bytes of the files that need no copy, because they are behind symbolic links
 	Attrs       *listing.File // attributes of the files and directories; set before Save; nil: none
+	IsOwnerOnly bool          // there are attributes, but they could not be had; set before Save
 	Created     int           // number of files and directories that a new copy has
 	SkipBad     bool          // FillStore reports files that can't be saved in Problems, and saves the others
 	// Review is called by Save before it writes into an existing directory. An error ends Save. Set it before Save.

@@ -26,6 +26,9 @@ type Attrs struct {
 	Mode  fs.FileMode // permission bits (0777)
 }
 
+// OwnerOnly stands in for attributes that exist, but could not be had. The file may have been private.
+var OwnerOnly = Attrs{Mode: 0o600}
+
 // AttrsOf returns the attributes of a file. info was read before identity. If the file was modified in
 // between, AttrsOf uses the time in identity.
 func AttrsOf(p names.Path, info fs.FileInfo, identity Identity) Attrs {
@@ -198,9 +201,9 @@ func ReadAttrs(r io.Reader) iter.Seq2[Attrs, error] {
 // read and write the file. The parameter executable is the file's flag in the listing.
 func (a Attrs) FileMode(executable bool) fs.FileMode {
 	switch {
-	case a.Path == "" && executable:
+	case a == Attrs{} && executable:
 		return UsualFileMode | 0o111
-	case a.Path == "":
+	case a == Attrs{}:
 		return UsualFileMode
 	case executable:
 		return a.Mode&fs.ModePerm | 0o700

@@ -14,6 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -38,7 +39,7 @@ const (
 
 // shouldAskAvailability reports whether sources are asked which chunk groups they have.
 func (f *Fetch) shouldAskAvailability() bool {
-	return f.Sources.engine != nil && !f.Sources.private && content.GroupCount(f.Size) >= HavesMin
+	return f.Sources.engine != nil && !f.Sources.options.Private && content.GroupCount(f.Size) >= HavesMin
 }
 
 // pollGroupsAndPeers repeatedly asks the source which chunk groups it has, until the source is removed. It also dials
@@ -64,9 +65,13 @@ func (p *participant) pollGroupsAndPeers(ctx context.Context) {
 			p.fetch.Sources.Drop(p.source, p.remote.corruptError(p.fetch.ID, "its list of available data is invalid"))
 			p.cancel()
 			return
-		case err != nil:
+		case err != nil: // its answers to data requests will show what it has
 			p.recordAvailableGroups(havesAnswer{all: true, size: p.fetch.Size})
-			return // the source may not support wire.OpHaves; its answers to data requests will show what it has
+			if !claims.IsInterruption(err) {
+				return // it does not support wire.OpHaves
+			}
+			ask.close()
+			wait = havesTimeout
 		default:
 			empty = 0
 			p.recordAvailableGroups(h)
@@ -153,6 +158,7 @@ type havesStream struct {
 func (s *havesStream) close() {
 	if s.stream != nil {
 		s.stream.Reset()
+		s.stream = nil
 	}
 }
 
@@ -170,7 +176,8 @@ func (s *havesStream) askAvailableGroups(ctx context.Context, id content.ID, siz
 		}
 		s.in = wire.NewLineReader(s.stream)
 	}
-	stop := context.AfterFunc(ctx, func() { s.stream.Reset() })
+	stream := s.stream
+	stop := context.AfterFunc(ctx, func() { stream.Reset() })
 	defer stop()
 	for first := int64(0); ; {
 		a, err := s.sendRequest(wire.MetaRequest{Op: wire.OpHaves, ID: id.String(), First: first})
@@ -204,7 +211,7 @@ func (s *havesStream) sendRequest(q wire.MetaRequest) (wire.MetaAnswer, error) {
 	case a.Error == NotHeldText:
 		return a, ErrNotHeld
 	case a.Error != "":
-		return a, fmt.Errorf("device responded: %q", names.Escape(a.Error[:min(len(a.Error), wire.ErrorTextMax)]))
+		return a, fmt.Errorf("%w: %q", ErrAnswered, names.Escape(a.Error[:min(len(a.Error), wire.ErrorTextMax)]))
 	}
 	return a, nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -22,7 +23,7 @@ const (
 	busyMax = 10 * time.Minute
 )
 
-var errBusyTooLong = fmt.Errorf("it has been busy for %s: %w", busyMax, report.ErrUnreachable)
+var errBusyTooLong = claims.Mark(fmt.Errorf("it has been busy for %s: %w", busyMax, report.ErrUnreachable), claims.ErrRefusal)
 
 func busyRetryDelay(s Source, err error) time.Duration {
 	if m, ok := s.(*mirror); ok {

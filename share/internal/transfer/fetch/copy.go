@@ -139,7 +139,7 @@ func (f *Fetch) copyFromDownload(ctx context.Context, t *Transfer) (copiedAll bo
 		select {
 		case <-changed:
 		case <-time.After(copyTimeout):
-			if !f.Sources.noOtherSource(nil) && !t.isPreparing(begun) {
+			if f.Sources.hasSourceBesides("") && !t.isPreparing(begun) {
 				f.abandoned = t
 				return false, nil
 			}

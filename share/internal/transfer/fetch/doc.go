@@ -1,7 +1,8 @@
 // Package fetch downloads content from several sources at the same time and verifies it.
 //
 //	sources*.go      a [SourceSet] is the set of sources for one download; it searches for
-//	                 peers, dials them, and drops those that send wrong data;
+//	                 peers, dials them, and drops those that send wrong data; package
+//	                 claims decides when a peer is dialled again, or given up;
 //	                 [SourceOptions] decides which sources it may use
 //	fetch.go         a [Fetch] downloads one file or listing from its SourceSet into a [Sink];
 //	                 an [Engine] has the common state of all downloads of this peer

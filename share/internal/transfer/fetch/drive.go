@@ -50,7 +50,7 @@ func (f *Fetch) downloadMissingGroups(run context.Context, opener Source) error 
 		if done {
 			break
 		}
-		if !useful && !more && !f.Sources.SeekMoreSources(f.Dials, f.ID) && !hope {
+		if !useful && !f.Sources.SeekMoreSources(f.Dials, f.ID) && !more && !hope {
 			cancel()
 			if err := ignoreCancelled(g.Wait()); err != nil {
 				return err // the goroutines ended because a write to the sink failed
@@ -141,7 +141,7 @@ func (f *Fetch) addSource(ctx context.Context, g *errgroup.Group, s Source, prov
 		join = f.download.JoinGuessed
 	}
 	join(p.number)
-	if p.remote != nil && p.remote.monitor.wasUseful { // the peer has reconnected and will report its chunk groups soon, so restart newsTimeout
+	if p.remote != nil && p.remote.monitor.isReconnected { // the peer has reconnected and will report its chunk groups soon, so restart newsTimeout
 		f.lastNews = f.elapsedTime()
 	}
 	f.mu.Unlock()

@@ -16,6 +16,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/system/bitfield"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch/picker"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -333,7 +334,7 @@ var ErrBusy = errors.New("busy, try again later")
 
 // ErrAnswered is returned if a peer answers a request with an error code for which this package has no other
 // error.
-var ErrAnswered = errors.New("device responded")
+var ErrAnswered = claims.Mark(errors.New("device responded"), claims.ErrRefusal)
 
 // NotHeldText is the error text in the answer to wire.OpHaves for content that the peer does not have.
 const NotHeldText = "not held here"

@@ -108,7 +108,7 @@ func (ss *SourceSet) chooseConfirmTerms() *confirmTerms {
 	if ss.engine.NoYielding {
 		return nil
 	}
-	return &confirmTerms{ss.engine.began, ss.inBackground, ss.Meter}
+	return &confirmTerms{ss.engine.began, ss.options.InBackground, ss.Meter}
 }
 
 // hasWindowInForeground reports whether a person waits for the download, and the peer keeps all lanes together within one window of

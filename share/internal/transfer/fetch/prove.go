@@ -77,7 +77,7 @@ func (f *Fetch) openWithProof(ctx context.Context) (prover Source, _ *proof, _ e
 			})
 			continue
 		case running > 0 && f.findGuide(last) != nil: // the last chunk group waits for its turn, and the guide knows the other peers
-		case !more && f.Sources.SeekMoreSources(cmp.Or(f.Dials, ctx), f.ID):
+		case f.Sources.SeekMoreSources(cmp.Or(f.Dials, ctx), f.ID):
 			continue
 		case !more && running == 0 && refused != nil:
 			return nil, nil, refused

@@ -31,8 +31,8 @@ func (ss *SourceSet) HasRecipes(s Source, id content.ID) bool {
 // of whole chunk groups. The reason must not contain text from the peer.
 func (ss *SourceSet) ReportFalseRecipe(r *Remote, id content.ID, reason string) {
 	ss.mu.Lock()
-	known := slices.ContainsFunc(ss.corrupt, func(e *report.CorruptError) bool { return e.Peer == r.id && e.ID == id })
-	ss.recordFault(&report.CorruptError{ID: id, Peer: r.id, Reason: "false recipe: " + reason, Stale: true})
+	known := slices.ContainsFunc(ss.faults.corrupt, func(e *report.CorruptError) bool { return e.Peer == r.id && e.ID == id })
+	ss.faults.recordCorrupt(&report.CorruptError{ID: id, Peer: r.id, Reason: "false recipe: " + reason, Stale: true})
 	ss.mu.Unlock()
 	if known {
 		return

@@ -42,7 +42,7 @@ func (r *Remote) countBytesAndAddLanes(ctx context.Context, id content.ID, bytes
 	r.mu.Lock()
 	r.received += bytes
 	r.flow.addBytes(bytes, time.Now())
-	hasSentMuch := r.received >= bulkMin || r.monitor.wasUseful // a useful source has done so over an earlier connection
+	hasSentMuch := r.received >= bulkMin || r.monitor.isReconnected // it has probably done so over the earlier connection
 	shouldOpen := hasSentMuch && r.received >= r.width.opensFrom
 	r.startAdjustingLanes(ctx, id)
 	r.mu.Unlock()

@@ -377,7 +377,7 @@ func (s *SmallFetch) penalizeSourceAndRequeue(p pipeline, f *SmallFile, err erro
 	if errors.Is(err, ErrNotHeld) {
 		s.sources.markIncomplete(p)
 	}
-	lost := matchesAny(err, errRetired, errRecalled) // only the request was lost, so ask p again
+	lost := errors.Is(err, errRetired) || errors.Is(err, errRecalled) // only the request was lost, so ask p again
 	useless := !lost && !errors.Is(err, ErrNotHeld) && !s.sources.penalizeSource(p, err)
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,16 +1,15 @@
 package fetch
 
 import (
+	"context"
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	ma "github.com/multiformats/go-multiaddr"
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -19,108 +18,82 @@ import (
 const SourcesMax = 8
 
 // SourceSet is the set of sources for one download: peers, mirrors, and this peer's own files. Sources are added
-// and removed during the download. A dropped source is not added again, unless only its connection broke. The
-// methods are safe for concurrent use, except those that must be called before the first TryPeer.
+// and removed during the download. The methods are safe for concurrent use, except those that must be called before the first
+// TryPeer.
 type SourceSet struct {
 	Meter *report.Meter
+	// Table decides when a peer is dialled again. It belongs to the command, which may have further downloads.
+	Table *claims.Table
 
 	// Received counts the bytes that this download has read from peers and mirrors, as they were on the wire. Code that
 	// reads from a stream of its own must add to it.
 	Received atomic.Int64
 
-	engine *Engine // nil in tests that use only the initial sources
+	// These fields do not change after the first TryPeer.
+	engine  *Engine // nil in tests that use only the initial sources
+	options SourceOptions
+	about   content.ID // see ExpectFile; zero: the download may be more than a single file
+	slots   dialSlots
 
-	// These fields do not change after the first TryPeer. SourceOptions explains those that have no comment.
-	private      bool
-	patience     time.Duration
-	inBackground bool
-	pace         *Limiter
-	trail        *report.Trail
-	called       string     // see RestrictToSender; empty: messages use the peer ID
-	about        content.ID // see ExpectFile; zero: the download may be more than a single file
-
-	scoped    atomic.Bool // Audience.IsScoped; also set by AcceptScoped
-	forOthers atomic.Bool // Audience.IncludesOthers
+	scoped     atomic.Bool // Audience.IsScoped; also set by AcceptScoped
+	forOthers  atomic.Bool // Audience.IncludesOthers
+	restricted atomic.Bool // see Restricted
 
 	membership atomic.Pointer[membership] // nil before JoinSwarm
 	reporter   atomic.Pointer[reporter]   // nil before BeginReports
 
-	restricted atomic.Bool // see Restricted
-	limitNoted sync.Once   // the user was told of a relay's daily limit
-
-	mu            sync.Mutex // guards all below
-	live          []Source
-	mirrors       []*mirror       // all mirrors that were offered, including dropped ones
-	dropped       []*Remote       // dropped peers, which Close must still close
-	spares        []peer.AddrInfo // peers that were not dialled because there were enough sources
-	fallbacks     []peer.AddrInfo // see AddFallbackPeers
-	adopted       []peer.ID       // see adoptHolder
-	stats         map[peer.ID]*report.SourceStat
-	seen          map[peer.ID]bool
-	addrsOf       map[peer.ID][]ma.Multiaddr // for each peer, the addresses at which it was dialled
-	hints         hintCounter
-	hinted        map[peer.ID]bool // peers that sources have reported, but that were not reached yet
-	askerCount    int              // number of peers that were dialled because they asked this peer for the same content
-	dialErr       error
-	failedDials   int
-	interrupted   closingPeers
-	corrupt       []*report.CorruptError // faults of sources in this download, one per source and content ID
-	earlierFaults []*report.CorruptError // faults in earlier downloads; this download does not use the peers that caused them
-	right         map[peer.ID]int        // number of times that correct data was used; see wrongMax
-	wrong         map[peer.ID]int        // number of files and listings that did not match their IDs
-	tooMuchWrong  *report.CorruptError   // set if a source was dropped because it sent too much wrong data
-	unreached     []peer.AddrInfo        // peers to dial again later
-	retriedAt     time.Time              // time of the last call to retrySources that dialled
-	pending       int                    // number of running searches and dials
-	expected      int64                  // number of bytes that will be requested, as far as known; see ExpectBytes
-	searched      map[content.ID]bool
-	listening     map[content.ID]bool // IDs of content that neighbors are asked for
-	unidentified  []peer.AddrInfo     // peers of which only an address is known, where none has answered
-	rollCalled    bool                // searchOnceMore has started a search
-	absent        node.Absent         // result of its last roll call
-	othersFrom    time.Time           // time from which peers outside the local network may be dialled
-	changed       chans.Bell          // wakes goroutines that wait for a change of these fields
-	closed        bool
-	closing       chan struct{}  // closed by Close; nil: sources are not monitored
-	group         sync.WaitGroup // runs searches and dials
-	farDials      dialLimiter    // dials to peers that were given by the caller or found in a DHT
-	lanDials      dialLimiter
+	mu         sync.Mutex // guards all below
+	live       []Source
+	mirrors    []*mirror // all mirrors that were offered, including dropped ones
+	dropped    []*Remote // dropped peers, which Close must still close
+	candidates map[peer.ID]*candidate
+	admitted   [originCount]int // number of candidates so far
+	spares     []peer.AddrInfo  // peers that are dialled when the sources are not enough
+	hints      hintCounter
+	tallies    map[peer.ID]*tally
+	faults     faultLog
+	search     searchState
+	expected   int64      // number of bytes that will be requested, as far as known; see ExpectBytes
+	changed    chans.Bell // wakes goroutines that wait for a change of these fields
+	closed     bool
+	closing    chan struct{}  // closed by Close
+	group      sync.WaitGroup // runs searches and dials
 }
 
-// dialLimiter limits and counts connection attempts. A SourceSet has one for neighbors and one for all other peers.
-type dialLimiter struct {
-	slots chan struct{} // capacity dialParallel; not guarded by SourceSet.mu
-	tried int           // guarded by SourceSet.mu
+// tally is what one peer has contributed to a download.
+type tally struct {
+	report.SourceStat
+	right int // number of times that correct data was used; see wrongMax
+	wrong int // number of files and listings that did not match their IDs
 }
 
 // NewSourceSet returns a SourceSet that has no peers or mirrors yet. The caller must close it.
 func (e *Engine) NewSourceSet(m *report.Meter, o SourceOptions) *SourceSet {
-	ss := &SourceSet{
-		Meter:  m,
-		engine: e,
-
-		private:      o.Private,
-		patience:     o.Patience,
-		inBackground: o.InBackground,
-		pace:         o.Pace,
-		trail:        o.Trail,
-
-		live:      e.listOwnSources(o),
-		stats:     map[peer.ID]*report.SourceStat{},
-		seen:      map[peer.ID]bool{e.node.ID(): true},
-		addrsOf:   map[peer.ID][]ma.Multiaddr{},
-		searched:  map[content.ID]bool{},
-		listening: map[content.ID]bool{},
-		hinted:    map[peer.ID]bool{},
-		right:     map[peer.ID]int{},
-		wrong:     map[peer.ID]int{},
-		closing:   make(chan struct{}),
-		farDials:  dialLimiter{slots: make(chan struct{}, dialParallel)},
-		lanDials:  dialLimiter{slots: make(chan struct{}, dialParallel)},
+	if o.Table == nil {
+		o.Table = e.NewTable()
 	}
 
+	ss := newSourceSet(m, o, e.listOwnSources(o))
+	ss.engine = e
 	ss.SetAudience(o.Audience)
 	return ss
+}
+
+// NewTable returns the table for a command that has several downloads; see SourceOptions.Table.
+func (e *Engine) NewTable() *claims.Table { return claims.NewTable(e.node.Moved) }
+
+func newSourceSet(m *report.Meter, o SourceOptions, live []Source) *SourceSet {
+	return &SourceSet{
+		Meter:      m,
+		Table:      o.Table,
+		options:    o,
+		slots:      newDialSlots(),
+		live:       live,
+		candidates: map[peer.ID]*candidate{},
+		tallies:    map[peer.ID]*tally{},
+		search:     searchState{inDHT: map[content.ID]bool{}, onLAN: map[content.ID]bool{}},
+		closing:    make(chan struct{}),
+	}
 }
 
 func (e *Engine) listOwnSources(o SourceOptions) []Source {
@@ -135,17 +108,9 @@ func (e *Engine) listOwnSources(o SourceOptions) []Source {
 
 // SourceSetOf returns a SourceSet of these sources that does not search for more. Tests use it without an Engine.
 func SourceSetOf(id content.ID, sources ...Source) *SourceSet {
-	return &SourceSet{
-		Meter:    report.NewMeter(nil, report.PhaseLocal),
-		live:     sources,
-		stats:    map[peer.ID]*report.SourceStat{},
-		seen:     map[peer.ID]bool{},
-		addrsOf:  map[peer.ID][]ma.Multiaddr{},
-		searched: map[content.ID]bool{id: true},
-		right:    map[peer.ID]int{},
-		wrong:    map[peer.ID]int{},
-		farDials: dialLimiter{slots: make(chan struct{}, dialParallel)},
-	}
+	ss := newSourceSet(report.NewMeter(nil, report.PhaseLocal), SourceOptions{Table: claims.NewTable(nil)}, sources)
+	ss.search.inDHT[id] = true
+	return ss
 }
 
 // Current returns the current sources, whether more may be added, and a channel that is closed when either
@@ -155,25 +120,42 @@ func (ss *SourceSet) Current() (live []Source, more bool, changed <-chan struct{
 	defer ss.mu.Unlock()
 	changed = ss.changed.Next()
 	live = slices.DeleteFunc(slices.Clone(ss.live), func(s Source) bool { return !ss.roleOfLocked(s).isAskedForData() })
-	return live, ss.pending > 0, changed
+	return live, ss.isSearching() || len(ss.listCandidates(awaited)) > 0, changed
 }
 
-// startAddingSources starts fn, which searches for sources or dials them. The download expects more sources until fn
-// calls done or returns. The caller holds ss.mu.
-func (ss *SourceSet) startAddingSources(fn func(done func())) {
-	ss.pending++
-	ss.group.Go(func() {
-		done := sync.OnceFunc(ss.endAddingSources)
-		defer done()
-		fn(done)
-	})
-}
-
-func (ss *SourceSet) endAddingSources() {
+// ListAwaited returns the peers that were lost, and that the download still waits for.
+func (ss *SourceSet) ListAwaited() []peer.ID {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	ss.pending--
-	ss.changed.Ring()
+	return ss.listCandidates(awaited)
+}
+
+// isSearching reports whether a search or a first dial is running. The caller holds ss.mu.
+func (ss *SourceSet) isSearching() bool {
+	return ss.search.running > 0 || len(ss.listCandidates(beingTried)) > 0
+}
+
+// The caller holds ss.mu.
+func (ss *SourceSet) listCandidates(p prospect) (ids []peer.ID) {
+	for id, c := range ss.candidates {
+		if c.prospect == p {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// startTask runs fn with a context that also ends with Close. The caller holds ss.mu, or is a task itself.
+func (ss *SourceSet) startTask(ctx context.Context, fn func(context.Context)) {
+	ctx, cancel := context.WithCancel(ctx)
+	ss.group.Go(func() {
+		defer cancel()
+		fn(ctx)
+	})
+	ss.group.Go(func() {
+		defer cancel()
+		chans.Await(ctx, ss.closing)
+	})
 }
 
 func (ss *SourceSet) moveSourceToEnd(s Source) {
@@ -188,24 +170,33 @@ func (ss *SourceSet) moveSourceToEnd(s Source) {
 func (ss *SourceSet) CountReceived(s Source, bytes int64) {
 	if m, ok := s.(*mirror); ok {
 		m.usedBytes.Add(bytes)
+		ss.Table.RecordDelivery("")
 		ss.Meter.Gave(report.SourceKey{Mirror: m.URL()}, report.ViaMirror, bytes)
 		return
 	}
 
 	via := s.Via()
-	ss.mu.Lock()
-	st := ss.stats[s.Peer()]
-	if st == nil {
-		st = &report.SourceStat{Peer: s.Peer()}
-		ss.stats[s.Peer()] = st
+	if via != report.ViaLocal {
+		ss.Table.RecordDelivery(s.Peer())
 	}
-	st.Bytes += bytes
-	st.Via = via // a better connection may have replaced the first one
-	ss.right[s.Peer()]++
+
+	ss.mu.Lock()
+	t := ss.tallyOf(s.Peer())
+	t.Bytes += bytes
+	t.Via = via // a better connection may have replaced the first one
+	t.right++
 	ss.mu.Unlock()
 
 	// This may wait for the function that receives progress reports, so ss.mu is not held.
 	ss.Meter.Gave(report.SourceKey{Peer: s.Peer()}, via, bytes)
+}
+
+// The caller holds ss.mu.
+func (ss *SourceSet) tallyOf(p peer.ID) *tally {
+	if ss.tallies[p] == nil {
+		ss.tallies[p] = &tally{SourceStat: report.SourceStat{Peer: p}}
+	}
+	return ss.tallies[p]
 }
 
 // Report returns the bytes from each source, most first, and the peers and mirrors that were dropped for
@@ -219,14 +210,14 @@ func (ss *SourceSet) Report() (stats []report.SourceStat, corrupt []peer.ID, mir
 			stats = append(stats, report.SourceStat{Mirror: m.URL(), Bytes: n, Via: report.ViaMirror})
 		}
 	}
-	for _, s := range ss.stats {
-		if s.Bytes > 0 {
-			stats = append(stats, *s)
+	for _, t := range ss.tallies {
+		if t.Bytes > 0 {
+			stats = append(stats, t.SourceStat)
 		}
 	}
 	slices.SortFunc(stats, func(a, b report.SourceStat) int { return int(b.Bytes - a.Bytes) })
 
-	for _, e := range slices.Concat(ss.corrupt, ss.earlierFaults) {
+	for _, e := range ss.faults.listAll() {
 		if e.Mirror != "" {
 			mirrors = append(mirrors, e.Mirror)
 		} else if !slices.Contains(corrupt, e.Peer) {
@@ -240,7 +231,7 @@ func (ss *SourceSet) Report() (stats []report.SourceStat, corrupt []peer.ID, mir
 func (ss *SourceSet) Faults() []*report.CorruptError {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	return slices.Concat(ss.corrupt, ss.earlierFaults)
+	return ss.faults.listAll()
 }
 
 // FetchedBytes returns the number of bytes from other peers and mirrors.
@@ -268,7 +259,7 @@ func (ss *SourceSet) FetchedBytesFrom(p peer.ID) (bytes int64) {
 // Close closes all sources and waits for searches and dials. The caller must first end their context.
 func (ss *SourceSet) Close() {
 	ss.mu.Lock()
-	if !ss.closed && ss.closing != nil {
+	if !ss.closed {
 		close(ss.closing)
 	}
 	ss.closed = true

@@ -3,175 +3,257 @@ package fetch
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math"
-	"math/rand/v2"
 	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
-	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
 const (
-	// neighborsMax is how many sources on the local network are used in addition to SourcesMax.
-	neighborsMax = 4
 	// lanHead is the head start for dials on the local network, where answers take 1 or 2 ms.
 	lanHead = 20 * time.Millisecond
-	// TriedMax is how many providers, and how many neighbors, one download dials. The limit is needed because
-	// any peer can announce itself.
-	TriedMax = 64
-	// dialParallel is how many providers, and how many neighbors, are dialled at a time. The limits are
-	// separate because neighbors are found first and could use up a common limit.
+	// dialParallel is how many dials of each kind in dialSlots run at a time.
 	dialParallel = 8
 	// DialMax is the time limit for one dial with its address lookup. A following hole punch has its own
 	// limit.
 	DialMax = 8 * time.Second
 )
 
-// TryPeer dials a peer that may be a source, unless it was tried before. It does not wait. ctx is the context
-// of the download.
-func (ss *SourceSet) TryPeer(ctx context.Context, p peer.AddrInfo) {
-	if p.ID == "" {
-		ss.identifyAndDialPeer(ctx, p)
-		return
-	}
-	ss.startDialingPeer(ctx, p, false)
+// dialSlots limits the dials that run at a time. The limits are separate, because neighbors are found first, and peers that
+// never answer take longest. Both could use up a common limit. A lost peer needs no slot.
+type dialSlots struct{ lan, far, again chan struct{} }
+
+func newDialSlots() dialSlots {
+	return dialSlots{make(chan struct{}, dialParallel), make(chan struct{}, dialParallel), make(chan struct{}, dialParallel)}
 }
 
-// AddFallbackPeers names peers that are only tried if the other sources fail.
-func (ss *SourceSet) AddFallbackPeers(peers []peer.AddrInfo) {
-	ss.mu.Lock()
-	defer ss.mu.Unlock()
-	ss.fallbacks = append(ss.fallbacks, peers...)
-}
-
-func (ss *SourceSet) tryFallbackPeers(ctx context.Context) (anyTried bool) {
-	ss.mu.Lock()
-	defer ss.mu.Unlock()
-	peers := ss.fallbacks
-	if ss.closed || len(peers) == 0 {
-		return false
-	}
-	ss.fallbacks = nil
-	ss.startAddingSources(func(func()) {
-		for _, p := range peers {
-			ss.TryPeer(ctx, p)
-		}
-	})
-	return true
-}
-
-func (ss *SourceSet) identifyAndDialPeer(ctx context.Context, named peer.AddrInfo) {
-	ss.mu.Lock()
-	defer ss.mu.Unlock()
-	if ss.closed {
-		return
-	}
-	ss.startAddingSources(func(func()) {
-		p, err := ss.engine.Learn(ctx, named, ss.Meter)
-		if err == nil {
-			ss.TryPeer(ctx, p)
+// keepConnected dials c whenever the table says so, until the table gives it up or ctx ends.
+func (ss *SourceSet) keepConnected(ctx context.Context, c *candidate) {
+	for isFirst := true; ; isFirst = false {
+		leaveSlot, mayDial := ss.awaitDialSlot(ctx, c)
+		if !mayDial {
 			return
 		}
+		r := ss.dialSource(ctx, c, isFirst)
+		leaveSlot()
+
+		if r != nil {
+			ss.monitorUntilDropped(ctx, r)
+		}
+		if !ss.awaitRedial(ctx, c) {
+			return
+		}
+	}
+}
+
+// awaitDialSlot returns false if c has become a spare, or ctx has ended.
+func (ss *SourceSet) awaitDialSlot(ctx context.Context, c *candidate) (leave func(), mayDial bool) {
+	ss.mu.Lock()
+	now := *c
+	head := time.Until(ss.search.othersFrom)
+	ss.mu.Unlock()
+
+	slots := ss.slots.far
+	switch {
+	case now.prospect == awaited:
+		return func() {}, true
+	case now.prospect == notExpected:
+		slots = ss.slots.again
+	case now.origin == fromLAN:
+		slots = ss.slots.lan
+	case head > 0 && !node.IsLocal(ss.Table.AddrInfo(c.id)):
+		chans.Await(ctx, time.After(head))
+	}
+
+	if chans.Send(ctx, slots, struct{}{}) != nil {
+		return nil, false
+	}
+	if ss.keepAsSpare(c) {
+		<-slots
+		return nil, false
+	}
+	return func() { <-slots }, true
+}
+
+// awaitRedial returns true when c is to be dialled again. Otherwise the download no longer expects c.
+func (ss *SourceSet) awaitRedial(ctx context.Context, c *candidate) (mayDial bool) {
+	ss.mu.Lock()
+	isAwaited := c.prospect == awaited
+	ss.mu.Unlock()
+
+	terms := ss.Terms()
+	if ss.isHearsay(c) && !isAwaited { // nobody may direct repeated dials at a machine
+		terms.Patience = 0
+	}
+	if isAwaited && !ss.hasSourceBesides("") {
+		ss.dialSparePeers(ctx)
+		defer ss.noteWaitingSoon(c.id).Stop()
+	}
+	err := ss.Table.AwaitTurn(ctx, c.id, terms, c.news)
+
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	isUsable := ctx.Err() == nil && !ss.engine.blocked(c.id) && ss.Table.Row(c.id).State != claims.Dismissed
+	if isUsable && (err == nil || len(c.news) > 0) {
+		return true
+	}
+
+	ss.endPursuit(c)
+	if c.origin == fromHint && !c.wasConnected { // its address may have been wrong, so another source may report it again
+		delete(ss.candidates, c.id)
+	}
+	return false
+}
+
+// isHearsay reports whether neither the user, nor a DHT, nor c itself has said that c has the content.
+func (ss *SourceSet) isHearsay(c *candidate) bool {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	return c.origin == fromHint || c.origin == fromAsker
+}
+
+// The caller holds ss.mu.
+func (ss *SourceSet) endPursuit(c *candidate) {
+	c.isPursued = false
+	c.prospect = notExpected
+	ss.changed.Ring()
+}
+
+// dialSource connects to c and adds it to the sources. It returns nil after a failure, which it records.
+func (ss *SourceSet) dialSource(ctx context.Context, c *candidate, isFirst bool) *Remote {
+	if !isFirst {
+		if ss.Table.Row(c.id).State == claims.Lost {
+			defer ss.noteWaitingSoon(c.id).Stop()
+		}
+		ss.engine.node.Refresh(ctx, c.id)
+	}
+
+	r, err := ss.openSource(ctx, c)
+	if err != nil {
+		ss.options.Trail.Reached(ss.engine.node, c.id, "", err)
+		if errors.Is(err, node.ErrRelayDailyLimit) && ss.Table.Row(c.id).HasDelivered {
+			ss.Meter.NoteOncef("%s; the download can resume within 24 hours", node.ErrRelayDailyLimit)
+		}
+
 		ss.mu.Lock()
 		defer ss.mu.Unlock()
-		ss.failedDials++
-		ss.dialErr, ss.unidentified = err, append(ss.unidentified, named)
-	})
+		ss.recordLoss(c.id, err)
+		return nil
+	}
+
+	ss.Meter.Waiting(false)
+	ss.options.Trail.Reached(ss.engine.node, c.id, r.Via(), nil)
+	expected := ss.addRemote(c, r)
+	r.openBulkConnsIfLarge(ctx, expected)
+	ss.Meter.Sources(ss.countSources())
+	return r
 }
 
-// dialRequestingPeer is like TryPeer, but for a peer that has asked this peer for the content. Any peer can ask, so
-// the number of such peers is limited.
-func (ss *SourceSet) dialRequestingPeer(ctx context.Context, p peer.ID) {
+func (ss *SourceSet) openSource(ctx context.Context, c *candidate) (*Remote, error) {
+	err := ss.connectCandidate(ctx, c)
+	for errors.Is(err, context.Canceled) && ctx.Err() == nil && ss.engine.node.Connected(c.id) { // see startDialBeside
+		err = ss.connectCandidate(ctx, c)
+	}
+
+	wasAccepted := errors.Is(err, node.ErrSlow) || claims.HasBrokenHandshake(err)
+	isConnected := err == nil || ss.engine.node.Connected(c.id) // Connect also waits for the protocols of the peer
+	if isConnected || (wasAccepted && !ss.isHearsay(c)) {       // without a handshake, any program may have accepted
+		ss.Table.RecordDial(ss.engine.node, c.id)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	r, err := ss.engine.openCountedRemote(ctx, c.id, ss.options.Pace, &ss.Received, ss.chooseConfirmTerms())
+	if err != nil {
+		return nil, err
+	}
+	r.bulkOpener.count = ss.bulkConnsPerSource
+	if ss.engine.node.Speaks(c.id, wire.PassedOnProtocol) {
+		r.resharing = reshareTerms{passedOn: ss.mayShareWithAll, refused: func() { ss.restricted.Store(true) }}
+	}
+	return r, nil
+}
+
+func (ss *SourceSet) connectCandidate(ctx context.Context, c *candidate) error {
+	ctx, cancel := patience.WithTimeout(ctx, DialMax)
+	defer cancel()
+
 	ss.mu.Lock()
-	admit := !ss.seen[p] && ss.askerCount < askersMax
-	if admit {
-		ss.askerCount++
+	c.endDial = cancel
+	p := ss.Table.AddrInfo(c.id)
+	select {
+	case <-c.news: // this dial makes use of it
+	default:
 	}
 	ss.mu.Unlock()
-	if admit {
-		ss.TryPeer(ctx, peer.AddrInfo{ID: p})
-	}
-}
 
-// askersMax is the maximum number of peers that a download dials only because they have asked this peer for
-// the same content.
-const askersMax = 16
+	ss.engine.LeaveRelay(ctx, c.id)
+	err := ss.engine.node.Connect(ctx, p)
 
-// startDialingPeer starts a goroutine that dials p when a slot is free, unless there are enough sources by then.
-func (ss *SourceSet) startDialingPeer(ctx context.Context, p peer.AddrInfo, neighbor bool) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	head := time.Until(ss.othersFrom)
-	d := &ss.farDials
-	where := report.FoundNamed
-	if neighbor {
-		d = &ss.lanDials
-		where = report.FoundLAN
-	}
-	_, wasInterrupted := ss.interrupted.hasHungUp[p.ID]
-	isBack := neighbor && wasInterrupted
-	isNews := !ss.seen[p.ID] || ss.hasNewAddr(p) || isBack
-	if ss.closed || !isNews || d.tried == TriedMax {
-		return
-	}
-	delete(ss.interrupted.hasHungUp, p.ID)
-	ss.seen[p.ID] = true
-	ss.addrsOf[p.ID] = append(ss.addrsOf[p.ID], p.Addrs...)
-	ss.trail.Found(p, where)
-	if ss.engine != nil {
-		if ss.engine.blocked(p.ID) {
-			ss.trail.Reached(ss.engine.node, p.ID, "", report.ErrBlocked)
-			return
+	c.endDial = nil
+	return err
+}
+
+// startDialBeside dials a new address of a peer while an earlier dial still waits, and ends that one if it succeeds. The caller
+// holds ss.mu.
+func (ss *SourceSet) startDialBeside(ctx context.Context, p peer.AddrInfo, endEarlier context.CancelFunc) {
+	ss.startTask(ctx, func(ctx context.Context) {
+		ctx, cancel := patience.WithTimeout(ctx, DialMax)
+		defer cancel()
+		if ss.engine.node.Dial(ctx, p) == nil && ss.engine.node.Connected(p.ID) {
+			endEarlier()
 		}
-		if bad := ss.engine.Distrusted.Fault(p.ID, ss.about); bad != nil {
-			ss.earlierFaults = append(ss.earlierFaults, bad)
-			return
-		}
-	}
-	d.tried++
-	ss.startAddingSources(func(done func()) {
-		if head > 0 && !neighbor && !node.IsLocal(p) {
-			if chans.Await(ctx, time.After(head)) != nil {
-				return
-			}
-		}
-		r := ss.dialWhenSlotFree(ctx, p, neighbor, d.slots)
-		done()
-		ss.keepSourceConnected(ctx, p, r)
 	})
 }
 
-// dialWhenSlotFree dials p when a slot is free, unless there are enough sources by then. If p responds too slowly,
-// it is dialled again later, like a busy source.
-func (ss *SourceSet) dialWhenSlotFree(ctx context.Context, p peer.AddrInfo, neighbor bool, slots chan struct{}) *Remote {
-	for begun := time.Now(); ; {
-		if chans.Send(ctx, slots, struct{}{}) != nil {
-			return nil
-		}
-		var r *Remote
-		var err error
-		if !ss.keepAsSparePeer(p, neighbor) {
-			r, err = ss.dialSource(ctx, p, false)
-		}
-		<-slots
-		if !errors.Is(err, node.ErrSlow) || time.Since(begun) > busyMax {
-			return r
-		}
-		rest := BusyRetry + rand.N(BusyRetry/2)
-		if ss.noOtherSource(nil) {
-			ss.Meter.Queued(fmt.Sprintf("%s responds too slowly; next attempt in %.0f s", p.ID, math.Ceil(rest.Seconds())))
-		}
-		chans.Await(ctx, time.After(rest))
-		ss.engine.node.Refresh(ctx, p.ID)
+// addRemote makes r a source, and returns the number of bytes that the download expects.
+func (ss *SourceSet) addRemote(c *candidate, r *Remote) (expected int64) {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	r.monitor = monitorState{isReconnected: c.wasConnected, removed: make(chan struct{})}
+	c.wasConnected = true
+	c.prospect = notExpected
+	ss.faults.forgetFailure(c.id)
+
+	ss.live = append(ss.live, r) // if Close was called meanwhile, it waits for this dial and then also closes r
+	if s := ss.membership.Load(); s != nil {
+		s.startGuide(r)
+	}
+	ss.startReporting(r)
+	ss.changed.Ring()
+	return ss.expected
+}
+
+// recordLoss records why a dial or a connection has ended, and lets the table decide whether the download waits for the peer.
+// The caller holds ss.mu.
+func (ss *SourceSet) recordLoss(p peer.ID, err error) {
+	defer ss.changed.Ring()
+	ss.Table.RecordFailure(p, err)
+	if !errors.As(err, new(*report.CorruptError)) {
+		ss.faults.recordFailure(p, report.Errorf("%s: %w", p, err))
+	}
+
+	c := ss.candidates[p]
+	switch {
+	case c == nil || !c.isPursued:
+	case ss.Table.IsAwaited(p, ss.Terms()):
+		c.prospect = awaited
+	case len(c.news) > 0:
+		c.prospect = beingTried
+	default:
+		c.prospect = notExpected
 	}
 }
 
@@ -188,135 +270,6 @@ func (e *Engine) LeaveRelay(ctx context.Context, p peer.ID) {
 	ctx, cancel := patience.WithTimeout(ctx, nearDialMax)
 	defer cancel()
 	e.node.Dial(network.WithForceDirectDial(ctx, "neighbor"), peer.AddrInfo{ID: p})
-}
-
-// hasNewAddr reports whether p is not a source yet and has an address that was not dialled. The address in a
-// link may be outdated, while the user or the DHT may know a newer address. The caller holds ss.mu.
-func (ss *SourceSet) hasNewAddr(p peer.AddrInfo) bool {
-	at := ss.addrsOf[p.ID]
-	return len(at) > 0 && len(at) < addrsMax && !ss.hasSource(p.ID) &&
-		slices.ContainsFunc(p.Addrs, func(a ma.Multiaddr) bool { return !ma.Contains(at, a) })
-}
-
-// addrsMax is the maximum number of addresses at which one peer is dialled.
-const addrsMax = 32
-
-// hasSource reports whether p is a source. The caller holds ss.mu.
-func (ss *SourceSet) hasSource(p peer.ID) bool {
-	return slices.ContainsFunc(ss.live, func(s Source) bool { return s.Peer() == p && s.Via() != report.ViaLocal })
-}
-
-// keepAsSparePeer stores p for later if there are enough sources. It returns false if p must be dialled now.
-func (ss *SourceSet) keepAsSparePeer(p peer.AddrInfo, neighbor bool) (kept bool) {
-	ss.mu.Lock()
-	defer ss.mu.Unlock()
-	room := SourcesMax + len(ss.mirrors) // mirrors do not take the place of a peer
-	if neighbor {
-		room += neighborsMax
-	}
-	if len(ss.live) < room || slices.Contains(ss.adopted, p.ID) {
-		return false
-	}
-	ss.spares = append(ss.spares, p)
-	return true
-}
-
-// dialSparePeers dials up to SourcesMax of the peers that keepAsSparePeer has stored, and reports whether there were
-// any. It is called when the current sources are busy or have nothing useful, because useless peers may have
-// taken all SourcesMax places.
-func (ss *SourceSet) dialSparePeers(ctx context.Context) (anyDialled bool) {
-	ss.mu.Lock()
-	defer ss.mu.Unlock()
-	n := min(len(ss.spares), SourcesMax)
-	if ss.closed || n == 0 {
-		return false
-	}
-	for _, p := range ss.spares[:n] {
-		ss.startDialingSpare(ctx, p)
-	}
-	ss.spares = ss.spares[n:]
-	return true
-}
-
-// The caller holds ss.mu.
-func (ss *SourceSet) startDialingSpare(ctx context.Context, p peer.AddrInfo) {
-	ss.startAddingSources(func(done func()) {
-		r, _ := ss.dialSource(ctx, p, false)
-		done()
-		ss.keepSourceConnected(ctx, p, r)
-	})
-}
-
-// dialSource connects to a peer and adds it to the sources. On failure it records and returns the error. The
-// parameter wasUseful is true if the peer was a useful source before.
-func (ss *SourceSet) dialSource(ctx context.Context, p peer.AddrInfo, wasUseful bool) (*Remote, error) {
-	bounded, cancel := patience.WithTimeout(ctx, DialMax)
-	defer cancel()
-	ss.engine.LeaveRelay(bounded, p.ID)
-	err := ss.engine.node.Connect(bounded, p)
-	wasConnected := err == nil
-	var r *Remote
-	if wasConnected {
-		r, err = ss.engine.openCountedRemote(ctx, p.ID, ss.pace, &ss.Received, ss.chooseConfirmTerms())
-	}
-	if err == nil {
-		r.bulkOpener.count = ss.bulkConnsPerSource
-		r.monitor = monitorState{wasUseful: wasUseful, removed: make(chan struct{})}
-		if ss.engine.node.Speaks(p.ID, wire.PassedOnProtocol) {
-			r.resharing = reshareTerms{passedOn: ss.mayShareWithAll, refused: func() { ss.restricted.Store(true) }}
-		}
-		ss.Meter.Waiting(false)
-		ss.trail.Reached(ss.engine.node, p.ID, r.Via(), nil)
-	} else {
-		ss.trail.Reached(ss.engine.node, p.ID, "", err)
-	}
-	if wasUseful && errors.Is(err, node.ErrRelayDailyLimit) {
-		ss.limitNoted.Do(func() { ss.Meter.Note("%s; the download can resume within 24 hours", node.ErrRelayDailyLimit) })
-	}
-	isAdded := false
-	expected := int64(0)
-	defer func() {
-		if isAdded {
-			r.openBulkConnsIfLarge(ctx, expected) // ss.mu must be unlocked, because bulkConnsPerSource locks it
-			ss.Meter.Sources(ss.countSources())   // ss.mu must be unlocked, because this call may wait for the function that receives progress reports
-		}
-	}()
-	ss.mu.Lock()
-	defer ss.mu.Unlock()
-	if ss.hasSource(p.ID) { // another dial has reached the peer meanwhile, at another address
-		if err == nil {
-			r.disconnectWithoutWaiting()
-			ss.dropped = append(ss.dropped, r)
-		}
-		return nil, nil
-	}
-	if err != nil {
-		if !wasUseful {
-			ss.interrupted.recordFailure(p.ID, err, wasConnected && !ss.engine.node.Connected(p.ID))
-		}
-		ss.failedDials++
-		ss.dialErr = report.Worse(ss.dialErr, report.Errorf("%s: %w", p.ID, err))
-		switch {
-		case ss.hinted[p.ID]: // the source that reported p may have had a wrong address, so accept p again from another source
-			delete(ss.hinted, p.ID)
-			delete(ss.seen, p.ID)
-		case !wasUseful && ss.patience > 0 && !errors.Is(err, node.ErrSlow):
-			ss.unreached = append(ss.unreached, p)
-		}
-		return nil, err
-	}
-	delete(ss.addrsOf, p.ID)     // makes hasNewAddr return false, so that p is not dialled again after it was dropped
-	ss.live = append(ss.live, r) // if Close was called meanwhile, it waits for this dial and then also closes r
-	if ss.stats[p.ID] == nil {   // the peer may already have stats from an earlier connection
-		ss.stats[p.ID] = &report.SourceStat{Peer: p.ID, Via: r.Via()}
-	}
-	if s := ss.membership.Load(); s != nil {
-		s.startGuide(r)
-	}
-	ss.startReporting(r)
-	ss.changed.Ring()
-	isAdded, expected = true, ss.expected
-	return r, nil
 }
 
 // bulkConnsPerSource returns how many bulk connections to open to each source. With several sources, one is enough to

@@ -6,12 +6,63 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// Drop removes a source. If only the connection broke, the SourceSet may redial the source; see shouldRedial.
+// faultLog has what went wrong with the sources of a download. SourceSet.mu guards it.
+type faultLog struct {
+	corrupt      []*report.CorruptError // in this download, one per source and content ID
+	earlier      []*report.CorruptError // in earlier downloads; this download does not use the peers that caused them
+	tooMuchWrong *report.CorruptError   // set if a source was dropped because it sent too much wrong data
+	failures     []failure              // oldest first
+}
+
+// failure is why a peer is no source at present. Mirrors and peers without a known ID share the empty ID.
+type failure struct {
+	peer peer.ID
+	err  error
+}
+
+const corruptMax = 1000
+
+func (l *faultLog) recordCorrupt(bad *report.CorruptError) {
+	same := func(e *report.CorruptError) bool {
+		return e.Peer == bad.Peer && e.Mirror == bad.Mirror && e.ID == bad.ID
+	}
+	if len(l.corrupt) < corruptMax && !slices.ContainsFunc(l.corrupt, same) {
+		l.corrupt = append(l.corrupt, bad)
+	}
+}
+
+func (l *faultLog) recordEarlier(bad *report.CorruptError) {
+	if !slices.Contains(l.earlier, bad) && !slices.Contains(l.corrupt, bad) {
+		l.earlier = append(l.earlier, bad)
+	}
+}
+
+func (l *faultLog) listAll() []*report.CorruptError { return slices.Concat(l.corrupt, l.earlier) }
+
+func (l *faultLog) recordFailure(p peer.ID, err error) {
+	l.forgetFailure(p)
+	l.failures = append(l.failures, failure{p, err})
+}
+
+func (l *faultLog) forgetFailure(p peer.ID) {
+	l.failures = slices.DeleteFunc(l.failures, func(f failure) bool { return f.peer == p })
+}
+
+// chooseFailure returns the failure that tells the user most, or nil.
+func (l *faultLog) chooseFailure() (chosen error) {
+	for _, f := range l.failures {
+		chosen = report.Worse(chosen, f.err)
+	}
+	return chosen
+}
+
+// Drop removes a source. The table decides whether a peer is dialled again.
 // Drop records and reports a *report.CorruptError even if another request has already removed the source.
 func (ss *SourceSet) Drop(s Source, err error) {
 	if bad := report.Lie(err); bad != nil && ss.engine != nil && s.Via() != report.ViaLocal {
@@ -34,34 +85,34 @@ func (ss *SourceSet) removeSource(s Source, err error) (removed bool) {
 	defer ss.mu.Unlock()
 	bad, _ := errors.AsType[*report.CorruptError](err)
 	if bad != nil {
-		ss.recordFault(bad)
+		ss.faults.recordCorrupt(bad)
 	}
+
 	i := slices.Index(ss.live, s)
 	if i < 0 {
 		return false
 	}
 	ss.live = slices.Delete(ss.live, i, i+1)
-	if bad == nil && s.Via() != report.ViaLocal && s.Via() != report.ViaMirror {
-		ss.failedDials++
-		ss.dialErr = report.Errorf("%s: %w", s.Peer(), err)
-		ss.trail.Failed(s.Peer(), err)
+	ss.changed.Ring()
+
+	if r, ok := s.(*Remote); ok && r.hasAnswered() {
+		ss.Table.RecordConnect(r.id) // also if the connection was older than the command
+	}
+	if s.Via() != report.ViaLocal && s.Via() != report.ViaMirror {
+		ss.recordLoss(s.Peer(), err)
+		if bad == nil {
+			ss.options.Trail.Failed(s.Peer(), err)
+		}
 	}
 	if r, ok := s.(*Remote); ok {
 		ss.dropped = append(ss.dropped, r)
 		if g := r.guide.Load(); g != nil { // the download must not give up before the guide has handed them over
-			ss.fallbacks = append(ss.fallbacks, g.listConnectedHolders()...)
-		}
-		r.monitor.toRedial = ss.shouldRedial(r, err)
-		if r.monitor.toRedial {
-			ss.pending++ // until redialSource calls endAddingSources
-		} else if !r.hasAnswered() {
-			ss.interrupted.recordFailure(r.id, err, true)
+			ss.spares = append(ss.spares, g.listReachedHolders()...)
 		}
 		if r.monitor.removed != nil {
 			close(r.monitor.removed)
 		}
 	}
-	ss.changed.Ring()
 	return true
 }
 
@@ -80,13 +131,14 @@ func (ss *SourceSet) penalizeSource(s Source, err error) (stillUsed bool) {
 		ss.Meter.NoteOncef("%s is no longer used as a source for this file: %s", bad.Peer, names.Escape(bad.Reason))
 	}
 	ss.mu.Lock()
-	ss.recordFault(bad)
+	ss.faults.recordCorrupt(bad)
+	t := ss.tallyOf(bad.Peer)
 	if bad.Stale {
-		ss.wrong[bad.Peer]++
+		t.wrong++
 	}
-	much := ss.wrong[bad.Peer] > wrongMax+ss.right[bad.Peer]
+	much := t.wrong > wrongMax+t.right
 	if much {
-		ss.tooMuchWrong = bad
+		ss.faults.tooMuchWrong = bad
 	}
 	stillUsed = slices.Contains(ss.live, s)
 	ss.mu.Unlock()
@@ -103,18 +155,6 @@ func (ss *SourceSet) penalizeSource(s Source, err error) (stillUsed bool) {
 // removed soon.
 const wrongMax = 16
 
-const corruptMax = 1000
-
-// The caller holds ss.mu.
-func (ss *SourceSet) recordFault(bad *report.CorruptError) {
-	same := func(e *report.CorruptError) bool {
-		return e.Peer == bad.Peer && e.Mirror == bad.Mirror && e.ID == bad.ID
-	}
-	if len(ss.corrupt) < corruptMax && !slices.ContainsFunc(ss.corrupt, same) {
-		ss.corrupt = append(ss.corrupt, bad)
-	}
-}
-
 // checkAndNoteDistrust reports whether s must not be asked for id, because s recently sent wrong data. It adds
 // that fault to the report of this download.
 func (ss *SourceSet) checkAndNoteDistrust(s Source, id content.ID) bool {
@@ -128,9 +168,7 @@ func (ss *SourceSet) checkAndNoteDistrust(s Source, id content.ID) bool {
 	ss.markIncomplete(s)
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	if !slices.Contains(ss.earlierFaults, bad) && !slices.Contains(ss.corrupt, bad) {
-		ss.earlierFaults = append(ss.earlierFaults, bad)
-	}
+	ss.faults.recordEarlier(bad)
 	return true
 }
 
@@ -142,23 +180,24 @@ func (ss *SourceSet) exhaustedSourcesError(ctx context.Context, id content.ID) e
 	}
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	for _, bad := range ss.corrupt {
+	failure := ss.faults.chooseFailure()
+	for _, bad := range ss.faults.corrupt {
 		if bad.ID == id || asSingleFileFault(bad) == nil { // if the fault is not limited to one content, it also affects id
 			return bad
 		}
 	}
-	for _, bad := range ss.earlierFaults {
-		if ss.failedDials == 0 && (bad.ID == id || asSingleFileFault(bad) == nil) {
+	for _, bad := range ss.faults.earlier {
+		if failure == nil && (bad.ID == id || asSingleFileFault(bad) == nil) {
 			return fmt.Errorf("not used as a source again: %w", bad)
 		}
 	}
 	switch {
-	case ss.tooMuchWrong != nil:
-		return ss.tooMuchWrong
+	case ss.faults.tooMuchWrong != nil:
+		return ss.faults.tooMuchWrong
 	case ss.hasMirrorWithoutOutboard(id):
 		return report.Errorf("%s: %w", id, errOnlyMirrors)
-	case ss.failedDials > 0:
-		return report.WithAbsent(report.Errorf("%s: %w: %w", id, report.ErrUnreachable, ss.dialErr), ss.absent)
+	case failure != nil:
+		return report.WithAbsent(report.Errorf("%s: %w: %w", id, report.ErrUnreachable, failure), ss.search.absent)
 	}
 	return report.Errorf("%s: %w", id, ss.notFoundError())
 }

@@ -36,7 +36,7 @@ func (ss *SourceSet) startProbingMirror(ctx context.Context, m *mirror) {
 	}
 	m.Notify = ss.Meter.NoteOnce
 	ss.mirrors = append(ss.mirrors, m)
-	ss.startAddingSources(func(func()) {
+	ss.startSearch(func(func()) {
 		if err := m.ProbeUntilNotBusy(ctx, func(sleep func()) { ss.waitForMirror(m, sleep) }); err == nil {
 			ss.addMirror(m)
 		} else if ctx.Err() == nil {
@@ -53,15 +53,14 @@ func (ss *SourceSet) waitForMirror(m *mirror, sleep func()) {
 		return
 	}
 	ss.mu.Lock()
-	ss.failedDials++
-	ss.dialErr = report.Worse(ss.dialErr, fmt.Errorf("mirror %s: %w", m.DisplayURL(), ErrBusy))
-	ss.pending--
+	ss.faults.recordFailure("", fmt.Errorf("mirror %s: %w", m.DisplayURL(), ErrBusy))
+	ss.search.running--
 	ss.changed.Ring()
 	ss.mu.Unlock()
 	sleep()
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	ss.pending++
+	ss.search.running++
 }
 
 func (ss *SourceSet) addMirror(m *mirror) {
@@ -83,8 +82,7 @@ func (ss *SourceSet) closeAndReportMirror(m *mirror, err error) {
 		reason = bad.Reason
 	} else {
 		ss.mu.Lock()
-		ss.failedDials++
-		ss.dialErr = fmt.Errorf("mirror %s: %w", m.DisplayURL(), err)
+		ss.faults.recordFailure("", fmt.Errorf("mirror %s: %w", m.DisplayURL(), err))
 		ss.mu.Unlock()
 	}
 	ss.Meter.NoteOncef("mirror %s is no longer used: %s", m.DisplayURL(), names.Escape(reason))

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -22,8 +23,9 @@ type SourceOptions struct {
 	// SkipsOwnFiles makes the download ignore this peer's own files.
 	SkipsOwnFiles bool
 
-	// Patience is how long to wait for a useful source that went offline. 0: do not wait, and do not redial
-	// peers that can't be reached at first.
+	// Table is that of the command, if this is one of its downloads; nil: a new one.
+	Table *claims.Table
+	// Patience is claims.Terms.Patience.
 	Patience time.Duration
 	// InBackground means that nobody waits for the download, so it leaves most of a busy line to others.
 	InBackground bool
@@ -63,25 +65,21 @@ func (ss *SourceSet) leaveOutScopedFiles() {
 }
 
 // RestrictToSender makes the download private, as SourceOptions.Private does, because its content comes from one
-// peer. Messages to the user call that peer by the given name, or by its ID if the name is empty. Call it before the
-// first TryPeer.
-func (ss *SourceSet) RestrictToSender(name string) {
-	ss.private = true
-	ss.called = name
-}
+// peer. Call it before the first TryPeer.
+func (ss *SourceSet) RestrictToSender() { ss.options.Private = true }
 
 // ExpectFile records that the download is this single file, so that peers that have sent invalid data for it are
 // skipped. Call it before the first TryPeer or search.
 func (ss *SourceSet) ExpectFile(id content.ID) { ss.about = id }
 
 // IsPrivate reports whether the download only uses the peers passed to TryPeer.
-func (ss *SourceSet) IsPrivate() bool { return ss.private }
+func (ss *SourceSet) IsPrivate() bool { return ss.options.Private }
 
-// Patience returns SourceOptions.Patience.
-func (ss *SourceSet) Patience() time.Duration { return ss.patience }
+// Terms returns the terms on which the download waits for its peers.
+func (ss *SourceSet) Terms() claims.Terms { return claims.Terms{Patience: ss.options.Patience} }
 
 // Trail returns SourceOptions.Trail, which may be nil.
-func (ss *SourceSet) Trail() *report.Trail { return ss.trail }
+func (ss *SourceSet) Trail() *report.Trail { return ss.options.Trail }
 
 // Restricted reports whether a source refused a request because it allows this peer to download the content,
 // but not to share it with others.

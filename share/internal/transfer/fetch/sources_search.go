@@ -2,16 +2,18 @@ package fetch
 
 import (
 	"context"
-	"net/netip"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	ma "github.com/multiformats/go-multiaddr"
+	mh "github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -33,19 +35,60 @@ const (
 	researchedMax    = 16
 )
 
-// SeekMoreSources starts a search for more sources of id. It returns false if nothing is left to try.
+// searchState has the searches of a download for more sources. SourceSet.mu guards it.
+type searchState struct {
+	running      int                 // number of searches whose results the download waits for
+	inDHT, onLAN map[content.ID]bool // the IDs for which a search was started
+	othersFrom   time.Time           // time from which peers outside the local network may be dialled
+	unidentified []peer.AddrInfo     // peers of which only an address is known, where none has answered
+
+	wasRollCalled bool        // searchOnceMore has started a search
+	absent        node.Absent // result of its last roll call
+}
+
+// startSearch starts fn, which looks for sources. The download expects more sources until fn calls done or returns. The caller
+// holds ss.mu.
+func (ss *SourceSet) startSearch(fn func(done func())) {
+	ss.search.running++
+	done := sync.OnceFunc(func() {
+		ss.mu.Lock()
+		defer ss.mu.Unlock()
+		ss.search.running--
+		ss.changed.Ring()
+	})
+	ss.group.Go(func() {
+		defer done()
+		fn(done)
+	})
+}
+
+// SeekMoreSources is called while the sources do not have id. It takes the next step to find more, and returns false if an
+// earlier step is still running, or none is left.
 func (ss *SourceSet) SeekMoreSources(ctx context.Context, id content.ID) (started bool) {
-	if ss.askHoldersDirectly(ctx) || ss.dialSparePeers(ctx) || ss.tryFallbackPeers(ctx) || ss.redialPeersThatHungUp(ctx) {
-		return true
-	}
 	ss.mu.Lock()
-	done := ss.searched[id]
+	isBusy := ss.closed || ss.isSearching()
+	wasSearched := ss.search.inDHT[id]
 	ss.mu.Unlock()
-	if ss.private {
+	if isBusy {
 		return false
 	}
-	if done {
-		return ss.searchOnceMore(ctx, id)
+	if ss.askHoldersDirectly(ctx) || ss.dialSparePeers(ctx) {
+		return true
+	}
+
+	lost := ss.ListAwaited()
+	if len(lost) > 0 && !ss.Table.IsStalled() { // most are back before a search would end
+		return false
+	}
+	if len(lost) > 0 {
+		ss.Table.NoteWaiting(ss.Meter, slices.Min(lost), ss.Terms())
+	}
+
+	switch {
+	case ss.options.Private:
+		return false
+	case wasSearched:
+		return len(lost) == 0 && ss.searchOnceMore(ctx, id)
 	}
 	ss.SearchLAN(ctx, id)
 	ss.SearchDHT(ctx, id)
@@ -57,41 +100,62 @@ func (ss *SourceSet) SeekMoreSources(ctx context.Context, id content.ID) (starte
 func (ss *SourceSet) SearchLAN(ctx context.Context, id content.ID) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	if ss.closed || ss.private || ss.listening[id] || len(ss.listening) >= listeningMax || !ss.engine.node.HasLAN() {
+	if ss.closed || ss.options.Private || ss.search.onLAN[id] || len(ss.search.onLAN) >= listeningMax || !ss.engine.node.HasLAN() {
 		return
 	}
-	ss.listening[id] = true
-	ss.othersFrom = time.Now().Add(lanHead)
-	ss.startAddingSources(func(done func()) {
+
+	ss.search.onLAN[id] = true
+	ss.search.othersFrom = time.Now().Add(lanHead)
+	ss.startSearch(func(done func()) {
 		patience.AfterFunc(LANSearchMax, done)
 		for p := range ss.engine.node.Want(ctx, id.Multihash()) {
-			ss.startDialingPeer(ctx, p, true)
+			ss.offerPeer(ctx, p, fromLAN)
 		}
 	})
 }
 
 // SearchDHT asks the DHTs for providers of id and dials them. Only the first call for an id has an effect. A
 // search without a result is repeated, because the routing table or the provider records may not be complete
-// yet. The download waits for the first two searches.
+// yet. The download waits for the first two searches. It searches again whenever it has lost all sources.
 func (ss *SourceSet) SearchDHT(ctx context.Context, id content.ID) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	if ss.closed || ss.private || ss.searched[id] {
+	if ss.closed || ss.options.Private || ss.search.inDHT[id] {
 		return
 	}
-	ss.searched[id] = true
-	again := len(ss.searched) <= researchedMax && ss.engine.node.HasDHT()
-	ss.startAddingSources(func(done func()) {
+
+	ss.search.inDHT[id] = true
+	again := len(ss.search.inDHT) <= researchedMax && ss.engine.node.HasDHT()
+	_, limited := SearchDeadline(ctx) // then searchOnceMore repeats it
+	ss.startSearch(func(done func()) {
 		for attempt := range retry.Attempts(ctx, retry.Plan{Min: SearchAgain, Max: researchInterval}) {
 			asked, named := ss.findAndDialProviders(ctx, id)
-			if named || !again {
-				return
-			}
-			if _, limited := SearchDeadline(ctx); !asked || attempt.Number == 2 || limited { // with a deadline, searchOnceMore repeats it
+			if named || !asked || attempt.Number == 2 || limited {
 				done()
+			}
+			if !again || (named && !ss.awaitLossOfAllSources(ctx)) {
+				return
 			}
 		}
 	})
+}
+
+// awaitLossOfAllSources returns false if the download ends first.
+func (ss *SourceSet) awaitLossOfAllSources(ctx context.Context) (isLost bool) {
+	for {
+		changed := ss.changed.Next()
+		if len(ss.ListAwaited()) > 0 && !ss.hasSourceBesides("") {
+			return true
+		}
+
+		select {
+		case <-changed:
+		case <-ss.closing:
+			return false
+		case <-ctx.Done():
+			return false
+		}
+	}
 }
 
 func (ss *SourceSet) findAndDialProviders(ctx context.Context, id content.ID) (askedDHT, found bool) {
@@ -106,116 +170,70 @@ func (ss *SourceSet) findAndDialProviders(ctx context.Context, id content.ID) (a
 	}
 	for p := range ss.engine.node.FindProviders(search, id.Multihash()) {
 		found = true
-		ss.trail.Found(p, report.FoundDHT)
+		ss.options.Trail.Found(p, report.FoundDHT)
 		ss.TryPeer(ctx, p) // dials may outlast the search, so they use ctx
 	}
 	return true, found
 }
 
-// A hint is a peer that a source reports as another source. It comes from an untrusted peer, which could send
-// the same hint to many downloading peers to flood a machine with dials. Therefore each download dials only
-// few hints, and no machine twice.
-
-const (
-	// A source can report other sources (hints). hintsMax is how many of these peers one download dials.
-	// HintsOfOneMax is how many of them may come from one source.
-	hintsMax      = 32
-	HintsOfOneMax = 8
-	// hintHostsMax is how many IP addresses are dialled for one peer that a source has reported. This is
-	// enough for IPv4 and IPv6.
-	hintHostsMax = 2
-)
-
-// dropImplausibleAddrs removes the addresses that are not plausible for the source that reported them. That
-// source must still be connected, because otherwise all addresses count as implausible.
-func (ss *SourceSet) dropImplausibleAddrs(peers []peer.AddrInfo, by *Remote) {
-	for i, p := range peers {
-		peers[i].Addrs = ss.engine.node.AcceptAddrs(by.id, p.Addrs)
+// searchOnceMore is the last resort of a download to which no peer has sent anything. The first call starts a roll call,
+// which hears late neighbors, and finds out who can't be asked. Until the search deadline of ctx, each further call
+// repeats the whole search. It returns false if nothing is left to try.
+func (ss *SourceSet) searchOnceMore(ctx context.Context, id content.ID) (started bool) {
+	if ss.engine == nil || ss.FetchedBytes() > 0 || len(ss.Faults()) > 0 || (ss.Restricted() && !ss.scoped.Load()) {
+		return false
 	}
-}
 
-// dialReportedPeers dials the peers that a source reported, after dropImplausibleAddrs has checked them.
-func (ss *SourceSet) dialReportedPeers(ctx context.Context, peers []peer.AddrInfo, by *Remote) {
-	for _, p := range peers {
-		p.Addrs = ss.admitReportedPeer(by.id, p)
-		if len(p.Addrs) > 0 {
-			ss.TryPeer(ctx, p)
-		}
-	}
-}
-
-// admitReportedPeer is called when a source has reported p as another source. It returns the addresses at which p may
-// be dialled, or nil if p should not be dialled.
-func (ss *SourceSet) admitReportedPeer(by peer.ID, p peer.AddrInfo) []ma.Multiaddr {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	if ss.seen[p.ID] {
-		return nil
+	again := ss.search.wasRollCalled
+	need := SearchAgain + roundMin
+	if claims.IsTimeout(ss.faults.chooseFailure()) {
+		need += DialMax
 	}
-	addrs := ss.hints.admitAddrs(by, p.ID, p.Addrs)
-	if len(addrs) > 0 {
-		ss.hinted[p.ID] = true
+	if ss.closed || (again && !hasSearchTime(ctx, need)) {
+		return false
 	}
-	return addrs
-}
 
-// hintCounter counts the peers that a download has dialled because a source reported them. The zero value is ready
-// to use.
-type hintCounter struct {
-	count int
-	by    map[peer.ID]int          // number of peers that each source has reported
-	at    map[netip.Prefix]peer.ID // which peer was reported at each IPv4 address or IPv6 network
-}
-
-// admitAddrs counts a peer p that a source has reported. It returns the addresses of p that may be dialled, or
-// nil if a limit is reached or another peer was reported at the same addresses.
-func (c *hintCounter) admitAddrs(by peer.ID, p peer.ID, addrs []ma.Multiaddr) (admitted []ma.Multiaddr) {
-	if c.count == hintsMax || c.by[by] == HintsOfOneMax {
-		return nil
-	}
-	var hosts []netip.Prefix
-	for _, a := range addrs {
-		host, ok := hostIPPrefix(a)
-		if !ok {
-			continue
-		}
-		if who, taken := c.at[host]; taken && who != p && !host.Addr().IsLoopback() {
-			continue // another peer was reported at this address, which is normal only on loopback
-		}
-		if !slices.Contains(hosts, host) {
-			if len(hosts) == hintHostsMax {
-				continue
+	ss.search.wasRollCalled = true
+	ss.startSearch(func(func()) {
+		if again {
+			ss.Meter.NoteOnce(searchingOn)
+			if chans.Await(ctx, time.After(SearchAgain)) != nil {
+				return
 			}
-			hosts = append(hosts, host)
+			ss.dialAllCandidates(ctx)
+			ss.findAndDialProviders(ctx, id)
 		}
-		admitted = append(admitted, a)
-	}
-	if len(admitted) == 0 {
-		return nil
-	}
-	if c.by == nil {
-		c.by = map[peer.ID]int{}
-		c.at = map[netip.Prefix]peer.ID{}
-	}
-	c.count++
-	c.by[by]++
-	for _, host := range hosts {
-		c.at[host] = p
-	}
-	return admitted
+		absent := CallRoll(ctx, ss.engine.node, []mh.Multihash{id.Multihash()}, func(p peer.AddrInfo) { ss.offerPeer(ctx, p, fromLAN) })
+
+		ss.mu.Lock()
+		defer ss.mu.Unlock()
+		ss.search.absent = absent
+	})
+	return true
 }
 
-// hostIPPrefix returns an IP prefix that identifies a machine: an IPv4 address, or an IPv6 /64 network, because a
-// machine can use any address in its /64 network.
-func hostIPPrefix(a ma.Multiaddr) (netip.Prefix, bool) {
-	ip, ok := node.IPOf(a)
-	if !ok {
-		return netip.Prefix{}, false
+// dialAllCandidates ends the pauses of all peers that were offered and are no sources.
+func (ss *SourceSet) dialAllCandidates(ctx context.Context) {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	for _, c := range ss.candidates {
+		ss.dialSoon(ctx, c)
 	}
-	bits := ip.BitLen()
-	if ip.Is6() && !ip.IsLoopback() {
-		bits = 64
+
+	ss.faults.forgetFailure("")
+	for _, p := range ss.search.unidentified {
+		ss.offerPeerLocked(ctx, p, fromClaim)
 	}
-	host, err := ip.WithZone("").Prefix(bits)
-	return host, err == nil
+	ss.search.unidentified = nil
+}
+
+// notFoundError returns the error for an ID that no source has. The caller holds ss.mu.
+func (ss *SourceSet) notFoundError() error {
+	n := ss.engine.node
+	asked := len(ss.candidates)
+	servers := n.DHTPeers() + n.IPFSPeers()
+	searched := report.SearchReport{LAN: n.HasLAN(), DHT: servers > 0, DHTPeers: servers, Announced: asked, Asked: asked}
+	return report.NotFoundBy(n, searched, ss.search.absent, nil)
 }

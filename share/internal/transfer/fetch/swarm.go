@@ -9,6 +9,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/swarm"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -30,6 +31,7 @@ type membership struct {
 	holders   map[peer.ID]*holder
 	dials     int              // number of holders so far
 	met       map[peer.ID]bool // these holders, and the sources that have named them
+	departed  map[peer.ID]bool // for each of these holders, whether its guide has reported that it has left
 	held      []wire.GroupKey  // the latest chunk groups that this download serves
 	forgotten int              // number of earlier ones
 }
@@ -37,7 +39,7 @@ type membership struct {
 // JoinSwarm lets the download exchange data with other peers that download this share from the same sources. The caller
 // must serve them what it saves. ctx is the context of the download. Only the first call has an effect.
 func (ss *SourceSet) JoinSwarm(ctx context.Context, share wire.ShareRef) {
-	s := &membership{holders: map[peer.ID]*holder{}, met: map[peer.ID]bool{}, toldFromOthers: map[peer.ID]int64{}}
+	s := &membership{holders: map[peer.ID]*holder{}, met: map[peer.ID]bool{}, departed: map[peer.ID]bool{}, toldFromOthers: map[peer.ID]int64{}}
 	s.startGuide = func(r *Remote) {
 		if !ss.closed && ss.engine.node.Speaks(r.id, wire.SwarmProtocol) {
 			ss.group.Go(func() { ss.followGuide(ctx, r, share) })
@@ -64,6 +66,31 @@ func (ss *SourceSet) ListSwarm() []peer.ID {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Collect(maps.Keys(s.met))
+}
+
+// ListUnfinished returns the holders that may still be downloading. A guide also reports a holder as gone if only its own
+// connection to it has ended, so those that are still connected count.
+func (ss *SourceSet) ListUnfinished() (ids []peer.ID) {
+	s := ss.membership.Load()
+	if s == nil {
+		return nil
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for id, hasLeft := range s.departed {
+		wasReached := ss.Table.Row(id).State != claims.Unreached
+		if wasReached && (!hasLeft || ss.engine.node.Connected(id)) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+func (m *membership) recordDeparture(id peer.ID) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.departed[id] = true
 }
 
 // CountCrowd returns how many downloads, including this one, share what a source sends to one of them. With as many holders as a
@@ -125,7 +152,7 @@ func (m *membership) appendHaves(b []byte, told int) (_ []byte, all int) {
 func (ss *SourceSet) takeBytesFromOthers(source peer.ID) (bytes int64) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	for p, stat := range ss.stats {
+	for p, stat := range ss.tallies {
 		if p != source && stat.Via != report.ViaLocal {
 			bytes += stat.Bytes
 		}

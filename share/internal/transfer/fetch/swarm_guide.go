@@ -83,7 +83,7 @@ func (ss *SourceSet) followGuide(download context.Context, r *Remote, share wire
 		r.guide.Store(g)
 		err = g.run(ctx)
 		g.endAdvice(download)
-		if matchesAny(err, errMisled, wire.ErrMalformed) {
+		if errors.Is(err, errMisled) || errors.Is(err, wire.ErrMalformed) {
 			return
 		}
 	}
@@ -168,18 +168,20 @@ func (g *guide) hasHolder(id peer.ID) bool {
 	return slices.ContainsFunc(g.listHolders(), func(h *holder) bool { return h.id == id })
 }
 
-func (g *guide) listConnectedHolders() (peers []peer.AddrInfo) {
+// listReachedHolders includes those whose connection has ended, because one interruption may have ended the guide's too.
+func (g *guide) listReachedHolders() (peers []peer.AddrInfo) {
 	for _, h := range g.listHolders() {
-		if h.remote.Load() != nil {
+		if h.wasReached.Load() {
 			peers = append(peers, peer.AddrInfo{ID: h.id})
 		}
 	}
 	return peers
 }
 
+// addHoldersToSources makes ordinary sources of the holders, even beyond SourcesMax.
 func (g *guide) addHoldersToSources(ctx context.Context) {
-	for _, p := range g.listConnectedHolders() {
-		g.sources.adoptHolder(ctx, p)
+	for _, p := range g.listReachedHolders() {
+		g.sources.offerPeer(ctx, p, fromGuide)
 	}
 }
 
@@ -244,6 +246,7 @@ func (g *guide) removeHolder(number wire.Holder) {
 	delete(g.reach, number)
 	g.mu.Unlock()
 	if h != nil {
+		g.membership.recordDeparture(h.id)
 		g.partFromHolder(h)
 		g.sources.changed.Ring()
 	}

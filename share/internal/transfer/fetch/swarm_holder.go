@@ -2,7 +2,7 @@ package fetch
 
 import (
 	"context"
-	"slices"
+	"errors"
 	"sync/atomic"
 	"time"
 
@@ -10,9 +10,8 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
-	"github.com/p2pshare/p2pshare/node/retry"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
-	"github.com/p2pshare/p2pshare/share/report"
 )
 
 const (
@@ -21,16 +20,15 @@ const (
 	holderDialsMax = 512
 )
 
-var holderRedials = retry.Plan{Min: 500 * time.Millisecond, Max: time.Minute}
-
 // holder is another downloading peer. A guide names only its ID, so that no guide can direct dials to an address.
 type holder struct {
-	id        peer.ID
-	namedBy   peer.ID                // the source of its first guide
-	remote    atomic.Pointer[Remote] // nil: not connected
-	hasFailed atomic.Bool            // a dial has failed, or a connection was lost
-	stop      context.CancelFunc
-	guides    map[*guide]bool // guarded by membership.mu
+	id         peer.ID
+	namedBy    peer.ID                // the source of its first guide
+	remote     atomic.Pointer[Remote] // nil: not connected
+	hasFailed  atomic.Bool            // a dial has failed, or a connection was lost
+	wasReached atomic.Bool
+	stop       context.CancelFunc
+	guides     map[*guide]bool // guarded by membership.mu
 }
 
 // meetHolder returns the holder with this ID, and connects to it until all guides have parted from it. The result is nil
@@ -52,6 +50,7 @@ func (g *guide) meetHolder(ctx context.Context, id peer.ID) *holder {
 		g.sources.group.Go(func() { g.sources.keepHolderConnected(ctx, h) })
 	}
 	s.holders[id].guides[g] = true
+	s.departed[id] = false
 	return s.holders[id]
 }
 
@@ -66,51 +65,54 @@ func (g *guide) partFromHolder(h *holder) {
 	}
 }
 
-// adoptHolder makes an ordinary source of a holder, even beyond SourcesMax. Without the guide's source, each holder may be the only one
-// that has some chunk group.
-func (ss *SourceSet) adoptHolder(ctx context.Context, p peer.AddrInfo) {
-	ss.mu.Lock()
-	if len(ss.adopted) < holdersMax && !slices.Contains(ss.adopted, p.ID) {
-		ss.adopted = append(ss.adopted, p.ID)
-	}
-	i := slices.IndexFunc(ss.spares, func(spare peer.AddrInfo) bool { return spare.ID == p.ID })
-	if i >= 0 && !ss.closed {
-		ss.startDialingSpare(ctx, ss.spares[i])
-		ss.spares = slices.Delete(ss.spares, i, i+1)
-	}
-	ss.mu.Unlock()
-
-	ss.TryPeer(ctx, p)
-}
-
+// isAdopted reports whether s was a holder, and has become an ordinary source.
 func (ss *SourceSet) isAdopted(s Source) bool {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	return slices.Contains(ss.adopted, s.Peer())
+	c := ss.candidates[s.Peer()]
+	return c != nil && c.origin == fromGuide
 }
 
+// holderTerms apply while a guide names a holder.
+var holderTerms = claims.Terms{Patience: claims.Forever, IsWantedAnyway: true}
+
+var (
+	errHolderLost     = errors.New("the connection to it has ended")
+	errUnwantedHolder = errors.New("it may not be used at present")
+)
+
 func (ss *SourceSet) keepHolderConnected(ctx context.Context, h *holder) {
-	defer ss.setHolderConn(h, nil)
-	for redial := range retry.Attempts(ctx, holderRedials) {
+	for {
 		r, err := ss.dialHolder(ctx, h.id, h.namedBy)
-		if err != nil {
-			ss.setHolderConn(h, nil)
-			continue
-		}
-		ss.setHolderConn(h, r)
-		ss.Meter.Sources(ss.countSources())
-		for isDirect(r) && ss.mayUseHolder(h.id) && ctx.Err() == nil {
-			select {
-			case <-r.controlLane().done:
-			case <-time.After(checkInterval):
-			case <-ctx.Done():
-			}
+		if err == nil {
+			ss.useHolderUntilLost(ctx, h, r)
+			err = errHolderLost
 		}
 		ss.setHolderConn(h, nil)
-		r.Close()
-		if r.hasAnswered() {
-			redial.Pause = holderRedials.Min
-			redial.Next = holderRedials.Min
+		if ctx.Err() != nil {
+			return
+		}
+
+		ss.Table.RecordFailure(h.id, err)
+		if ss.Table.AwaitTurn(ctx, h.id, holderTerms, nil) != nil {
+			return
+		}
+	}
+}
+
+func (ss *SourceSet) useHolderUntilLost(ctx context.Context, h *holder, r *Remote) {
+	defer r.Close()
+	defer ss.setHolderConn(h, nil)
+	ss.Table.RecordConnect(h.id)
+	h.wasReached.Store(true)
+	ss.setHolderConn(h, r)
+	ss.Meter.Sources(ss.countSources())
+
+	for isDirect(r) && ss.mayUseHolder(h.id) && ctx.Err() == nil {
+		select {
+		case <-r.controlLane().done:
+		case <-time.After(checkInterval):
+		case <-ctx.Done():
 		}
 	}
 }
@@ -123,13 +125,13 @@ func (ss *SourceSet) mayUseHolder(id peer.ID) bool {
 	}
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	return !ss.private || ss.seen[id]
+	return !ss.options.Private || ss.candidates[id] != nil
 }
 
 // dialHolder finds the peer on the local network or in the DHT. A relay only helps to punch a hole.
 func (ss *SourceSet) dialHolder(ctx context.Context, id, namedBy peer.ID) (*Remote, error) {
 	if !ss.mayUseHolder(id) {
-		return nil, report.ErrBlocked
+		return nil, errUnwantedHolder
 	}
 	e := ss.engine
 	bounded, cancel := patience.WithTimeout(ctx, DialMax)
@@ -138,7 +140,7 @@ func (ss *SourceSet) dialHolder(ctx context.Context, id, namedBy peer.ID) (*Remo
 	if err := e.node.ConnectIntroduced(bounded, id, namedBy); err != nil {
 		return nil, err
 	}
-	r, err := e.openCountedRemote(ctx, id, ss.pace, &ss.Received, ss.chooseConfirmTerms())
+	r, err := e.openCountedRemote(ctx, id, ss.options.Pace, &ss.Received, ss.chooseConfirmTerms())
 	if err != nil {
 		return nil, err
 	}

@@ -210,6 +210,7 @@ func (a *attempt) useAnswer(ctx context.Context, answer wire.DataAnswer) error {
 func (g *guide) expelHolder(r *Remote) {
 	for _, h := range g.listHolders() {
 		if h.id == r.id {
+			h.wasReached.Store(false)
 			g.sources.setHolderConn(h, nil)
 			h.stop()
 		}

@@ -352,7 +352,7 @@ func (t *Transfer) readAndVerify(index int64, buf *[content.GroupSize]byte) ([]b
 // parts to send.
 func (t *Transfer) OfferAsker(p peer.ID) {
 	if t.sources != nil {
-		t.sources.dialRequestingPeer(t.get, p)
+		t.sources.offerPeer(t.get, peer.AddrInfo{ID: p}, fromAsker)
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/node/retry"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -64,31 +64,47 @@ func (a Answer) CheckWhole() error {
 // program is too old for its version, or if the manifest is not valid now according to this machine's clock.
 // An invalid manifest, or an error of fn, ends the request.
 //
-// If p hangs up before fn was called, Ask tries again at once, because both peers may have dialled at the same time. It
-// tries a last time after wire.TakeoverPause, and then returns ErrHungUp.
-func Ask(ctx context.Context, n *node.Node, p peer.AddrInfo, q wire.MetaRequest, fn func(report.Manifest, node.Envelope, Provenance) error) (end Answer, err error) {
-	for attempt := range retry.Attempts(ctx, retry.Plan{Min: wire.TakeoverPause, Tries: 3}) {
-		isFirst := attempt.Number == 1
-		if isFirst {
-			attempt.Pause = 0
+// If p hangs up before fn was called, Ask tries again as package claims decides for a command without patience, and then
+// returns ErrHungUp.
+func Ask(ctx context.Context, n *node.Node, p peer.AddrInfo, q wire.MetaRequest, fn func(report.Manifest, node.Envelope, Provenance) error) (Answer, error) {
+	return AskAndRecord(ctx, n, claims.NewTable(nil), p, q, fn)
+}
+
+// AskAndRecord is like Ask, and records the outcome in the table of a command, which may then wait for p.
+func AskAndRecord(ctx context.Context, n *node.Node, table *claims.Table, p peer.AddrInfo, q wire.MetaRequest, fn func(report.Manifest, node.Envelope, Provenance) error) (end Answer, err error) {
+	for isFirst := true; ; isFirst = false {
+		err = n.Connect(ctx, p)
+		if err == nil || n.Connected(p.ID) || claims.HasBrokenHandshake(err) { // Connect also waits for the protocols of p
+			table.RecordDial(n, p.ID)
 		}
 
-		err = n.Connect(ctx, p)
 		switch {
 		case err == nil:
 			end, err = AskConnected(ctx, n, p, q, fn)
 		case !isFirst || wire.IsHangUp(err):
 			err = fmt.Errorf("%w: %w", ErrHungUp, err)
 		}
-		if !errors.Is(err, ErrHungUp) {
-			break
+
+		switch {
+		case errors.Is(ctx.Err(), context.Canceled): // that says nothing about p
+			return end, err
+		case err == nil, errors.Is(err, errAnswered):
+			table.RecordAnswer(p.ID)
+			return end, err
+		}
+
+		table.RecordFailure(p.ID, err)
+		if !errors.Is(err, ErrHungUp) || table.AwaitTurn(ctx, p.ID, claims.Terms{}, nil) != nil {
+			return end, err
 		}
 	}
-	return end, err
 }
 
+// errAnswered is returned if the peer answers with an error. It may still answer other requests.
+var errAnswered = claims.Mark(errors.New("device responded"), claims.ErrRefusal)
+
 // ErrBusy is returned if the peer is too busy to answer.
-var ErrBusy = errors.New("the device is busy")
+var ErrBusy = claims.Mark(errors.New("the device is busy"), claims.ErrOverload)
 
 // ErrHungUp is returned if the peer has ended the connection or the stream without an answer.
 var ErrHungUp = errors.New("the connection was closed")
@@ -199,7 +215,7 @@ func (a *Answer) takeLastLine(last wire.MetaAnswer) error {
 	if last.Error != "" {
 		a.Error = last.Error
 		text := last.Error[:min(len(last.Error), wire.ErrorTextMax)]
-		return fmt.Errorf("device responded: %q", names.Escape(text))
+		return fmt.Errorf("%w: %q", errAnswered, names.Escape(text))
 	}
 
 	if err := last.CheckDirs(); err != nil {
