@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
@@ -151,8 +150,8 @@ func (s *Server) removePartial(path string) {
 	}
 }
 
-// A background download that has received data is retried until it is complete, however long its sources are
-// offline. An accepted offer is retried until its sender ends it.
+// A background download is retried until it is complete, however long its sources are offline. It only ends if it is
+// refused, or if it is not found before any data has arrived. An accepted offer is retried until its sender ends it.
 
 const (
 	// backgroundPatience is how long an attempt waits for sources that went offline.
@@ -241,6 +240,16 @@ func (s *Server) shouldRetry(t *transfer, err error) bool {
 	}
 	s.transfers.mu.Lock()
 	defer s.transfers.mu.Unlock()
-	offline := []fault.Code{fault.Unreachable, fault.NoAnswer, fault.NotFound}
-	return t.hasData && slices.Contains(offline, fault.Of(err).Code) && !errors.Is(err, share.ErrWithdrawn)
+	code := fault.Of(err).Code
+	isOffline := code == fault.Unreachable || code == fault.NoAnswer
+	switch {
+	case errors.Is(err, share.ErrWithdrawn):
+		return false
+	case t.hasData:
+		return isOffline || code == fault.NotFound
+	}
+
+	mayBeMistyped := t.what.ID.IsZero() && errors.Is(err, share.ErrNotFound)
+	needsUser := errors.Is(err, share.ErrMustKnow)
+	return isOffline && !mayBeMistyped && !needsUser
 }
