@@ -2,6 +2,7 @@ package household
 
 import (
 	"fmt"
+	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -23,6 +24,8 @@ type device struct {
 	id       string
 	commands []*command
 	speller  *speller // that of the world; may be nil
+	// transcript gets all that the commands print. Lines of logs then go only there. It may be nil.
+	transcript io.Writer
 	// networkKey is set for a stranger who has the key of the closed network.
 	networkKey string
 

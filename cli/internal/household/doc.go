@@ -59,6 +59,8 @@
 //	spelling.go    how people spell a path; the checker still sees its real name
 //	athome.go      a history of the whole household without the steps that depend on timing
 //
+// Another comparison tells fixed stories, with a cut after each of their messages. It begins in interruptions_linux_test.go.
+//
 // All devices share the working directory of the process, which is changed before each command. So only one history can run
 // in a process at a time.
 package household

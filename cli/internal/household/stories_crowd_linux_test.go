@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/p2pshare/p2pshare/node/testset"
 )
@@ -92,5 +93,31 @@ func TestSwarmKeepsAFinishedGetUntilCtrlC(t *testing.T) {
 
 		get.pressCtrlC()
 		l.checkDownload(bob, get)
+	})
+}
+
+func TestStayOutlastsAnOutageAndEndsWithTheLastDownload(t *testing.T) {
+	tellStory(t, func(w *world) {
+		l := w.shareLecture()
+		bob, staying := l.startDownload("bob", "--max-up 96KB")
+		cat, slow := l.startDownload("cat", "--max-up 128KB")
+		l.awaitAdviceToLeave(2)
+		l.sharer.machine.Unplug()
+		w.expect(bob, exitDone, "limits --max-up 16K")
+		w.awaitText(staying, "staying for up to")
+
+		bob.machine.ResetConnections()
+		bob.machine.Silence(10 * time.Second)
+		time.Sleep(5 * time.Second)
+		if !staying.isRunning() {
+			w.t.Fatalf("%s has ended during the outage:\n%s", staying, staying.indentScreen())
+		}
+
+		w.expect(bob, exitDone, "limits --max-up 5M")
+		l.checkDownload(cat, slow)
+		awaitExit(staying, 5*time.Second)
+		if staying.isRunning() {
+			w.t.Errorf("%s stays although nobody needs it:\n%s", staying, staying.indentScreen())
+		}
 	})
 }

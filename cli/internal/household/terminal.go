@@ -1,6 +1,7 @@
 package household
 
 import (
+	"bytes"
 	"context"
 	"io"
 	"slices"
@@ -37,7 +38,7 @@ type command struct {
 func (d *device) start(input io.Reader, args ...string) *command {
 	ctx, interrupt := context.WithCancel(context.Background())
 	c := &command{device: d, args: args, typedAt: time.Now(), interrupt: interrupt, ended: make(chan struct{})}
-	c.screen = &screen{changed: make(chan struct{}, 1)}
+	c.screen = &screen{changed: make(chan struct{}, 1), transcript: d.transcript}
 	c.keyboard = &keyboard{lines: make(chan string, 1), ended: c.ended}
 	streams := cli.IO{In: c.keyboard, Out: c.screen, Err: c.screen, Env: d.getenv, Machine: d.machine}
 	if input != nil {
@@ -112,13 +113,21 @@ func (terminal) TerminalSize() (width, height int) { return 1000, 50 }
 // screen collects stdout and stderr.
 type screen struct {
 	terminal
-	changed chan struct{}
+	changed    chan struct{}
+	transcript io.Writer // that of the device; may be nil
 
 	mu   sync.Mutex
 	text strings.Builder // guarded by mu
 }
 
 func (s *screen) Write(p []byte) (int, error) {
+	if s.transcript != nil {
+		s.transcript.Write(p)
+		if bytes.HasPrefix(p, []byte("time=")) {
+			return len(p), nil
+		}
+	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	chans.TrySend(s.changed, struct{}{})
