@@ -32,6 +32,7 @@ func TestClosedNodeSaysSo(t *testing.T) {
 				t.Fatal(err)
 			}
 			early := []string{"Close", "AwaitBetter", "Run", "Handle", "HandleBulk", "HandleWant"} // by themselves, and before Run
+			early = append(early, "WatchExchange")                                                 // it needs a function to call
 			nodetest.CheckZero(t, n, early...)
 			ended := make(chan error, 1)
 			if ran {

@@ -19,6 +19,7 @@ var sentenceSearches = map[string]string{
 	"cli/internal/running.runDaemonUntilRestart": "libp2p returns the cause of a ListenError only as text",
 	"node/internal/proxy.requestBySOCKS":         "the SOCKS library has no error values",
 	"coord/internal/raftnode.awaitApplyOutcome":  "Raft returns the errors of its log only as text",
+	"coord.forwardToLeader":                      "a leader has one word for all denials; both sides use the same constant",
 	"cli/internal/config.readFile":               "the TOML library puts its own name before its errors",
 	"cli/control/api.findUnknownFieldOrOp":       "an older daemon names what it does not know only in its message",
 }
