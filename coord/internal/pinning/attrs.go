@@ -20,7 +20,7 @@ func findMemberWithoutAttrs(p report.Pin, answers map[report.Peer]report.Holding
 	return ""
 }
 
-// listWholeCopies returns the members whose replicas have the attributes that p needs. A silent member may lack them.
+// listWholeCopies returns the members that have confirmed a replica of p with all its attributes.
 func listWholeCopies(p report.Pin, answers map[report.Peer]report.Holding) []report.Peer {
 	if !needsAttrs(p) {
 		return p.Copies

@@ -126,7 +126,7 @@ func (s *survey) terms() claims.Terms {
 	return claims.Terms{Patience: max(s.sources.Terms().Patience, questionPatienceMin)}
 }
 
-// askDueSources asks the new sources until one has a manifest. If there are none, it asks one source whose pause is over.
+// askDueSources asks the new sources until one has a manifest. Without a new source, it repeats one question that is due.
 func (s *survey) askDueSources(ctx context.Context, live []fetch.Source) {
 	isDue := func(source fetch.Source) bool {
 		return isPeer(source) && s.unanswered[source.Peer()] != nil && s.sources.Table.NextStep(source.Peer(), s.terms()).Action == claims.Dial

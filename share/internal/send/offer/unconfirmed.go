@@ -59,7 +59,7 @@ func unmarkUnconfirmed(t *report.OfferTaker) {
 	}
 }
 
-// markUnknownEnds is called when the offer ends. It marks the receivers whose report may still be on its way.
+// markUnknownEnds is called when the offer ends. It marks each receiver that was sent everything, but has not reported back.
 func (s *sentOffer) markUnknownEnds() {
 	for i, t := range s.Takers {
 		if t.State == report.OfferAccepted && !s.Sealed && s.hasSentAll(t.Peer) {
