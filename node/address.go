@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
+	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 	"github.com/p2pshare/p2pshare/node/patience"
@@ -26,6 +27,15 @@ const (
 
 // ViaStream returns how the peer at the other end of s is reached.
 func ViaStream(s network.Stream) Via { return netaddr.ViaConn(s.Conn()) }
+
+// ViaIP returns how a peer at this address is reached. It is for p2pshare itself, and may change.
+func ViaIP(ip netip.Addr) Via {
+	a, err := manet.FromIP(ip.AsSlice())
+	if err != nil {
+		return ViaDirect
+	}
+	return netaddr.ViaAddr(a)
+}
 
 // IPOf returns the IP address that a multiaddr begins with. An IPv4 address mapped into IPv6 is returned as
 // IPv4.
@@ -92,7 +102,7 @@ func (n *Node) AwaitReach(ctx context.Context) {
 	if !n.AsksRouter() {
 		mapped = nil
 	}
-	for !netaddr.Anywhere(n.LinkAddrs()) && (mapped != nil || entered != nil || n.bootstrapper.hasPublicBootstrapConn()) {
+	for !netaddr.Anywhere(n.LinkAddrs()) && (mapped != nil || entered != nil) {
 		select {
 		case <-news.Out():
 		case <-mapped:
@@ -118,6 +128,12 @@ func narrowestScopeTo(on network.Network, p peer.ID) (s netaddr.ReachScope, ok b
 		}
 	}
 	return s, ok
+}
+
+// isConnectedPrivately reports whether p is connected directly at an address that is not public.
+func (n *Node) isConnectedPrivately(p peer.ID) bool {
+	scope, ok := narrowestScopeTo(n.host.Network(), p)
+	return ok && scope != netaddr.ScopePublic
 }
 
 // AddrsFor returns the addresses of p that this peer may send to asker. It selects those announced addresses

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"iter"
 	"log/slog"
 	"slices"
 	"sync"
@@ -66,6 +65,8 @@ type bootstrapperConfig struct {
 	UntilMove func() context.Context
 	// Entered is called when a bootstrap peer that is a known member of a DHT is connected again.
 	Entered func()
+	// KeepSlot is Node.keepSlot.
+	KeepSlot func(ctx context.Context, p peer.ID, markTried func())
 	// Changed is Node.NextChange.
 	Changed func() <-chan struct{}
 	Log     *slog.Logger
@@ -78,8 +79,6 @@ type bootstrapper struct {
 
 	mu      sync.Mutex
 	known   []peer.AddrInfo // guarded by mu: the peers with an ID; the elements are never modified
-	unasked int             // guarded by mu: number of peers without an ID whose first lookup has not ended
-	asked   chans.Bell      // rings when unasked has shrunk
 	untried int             // guarded by mu
 	tried   chan struct{}   // closed when each bootstrap peer has been tried once
 
@@ -97,30 +96,7 @@ func newBootstrapper(c bootstrapperConfig) *bootstrapper {
 	}
 	// Peers without an ID are added by identifyPeers.
 	e.known = slices.DeleteFunc(slices.Clone(c.Peers), func(p peer.AddrInfo) bool { return p.ID == "" })
-	e.unasked = len(c.Peers) - len(e.known)
 	return e
-}
-
-// awaitPeers yields each bootstrap peer as soon as its ID is known. It ends when each missing ID was looked up once.
-func (b *bootstrapper) awaitPeers(ctx context.Context) iter.Seq[peer.AddrInfo] {
-	return func(yield func(peer.AddrInfo) bool) {
-		seen := map[peer.ID]bool{}
-		for range retry.OnChange(ctx, b.asked.Next) {
-			b.mu.Lock()
-			known := b.known
-			unasked := b.unasked
-			b.mu.Unlock()
-			for _, p := range known {
-				if !seen[p.ID] && !yield(p) {
-					return
-				}
-				seen[p.ID] = true
-			}
-			if unasked == 0 {
-				return
-			}
-		}
-	}
 }
 
 // knownPeers returns the bootstrap peers whose IDs are known.
@@ -130,18 +106,21 @@ func (b *bootstrapper) knownPeers() []peer.AddrInfo {
 	return b.known
 }
 
+// addrsOf returns the configured addresses of p, or nil if it is no bootstrap peer.
+func (b *bootstrapper) addrsOf(p peer.ID) []ma.Multiaddr {
+	for _, known := range b.knownPeers() {
+		if known.ID == p {
+			return known.Addrs
+		}
+	}
+	return nil
+}
+
 func (b *bootstrapper) addOrReplacePeer(old peer.ID, p peer.AddrInfo) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	is := func(q peer.AddrInfo) bool { return q.ID == old || q.ID == p.ID }
 	b.known = append(slices.DeleteFunc(slices.Clone(b.known), is), p)
-}
-
-func (b *bootstrapper) markPeerAsked() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.unasked--
-	b.asked.Ring()
 }
 
 func (b *bootstrapper) markPeerTried() {
@@ -182,8 +161,6 @@ func (b *bootstrapper) keepBootstrapPeersConnected(ctx context.Context, g *errgr
 // identifyPeers finds the IDs of the bootstrap peers at addrs, and adds them to the known peers. It tries again until
 // it has one, because this program may start before the network is up.
 func (b *bootstrapper) identifyPeers(ctx context.Context, addrs []ma.Multiaddr, markTried func()) (peers []peer.AddrInfo) {
-	markAsked := sync.OnceFunc(b.markPeerAsked)
-	defer markAsked()
 	moved := func() <-chan struct{} { return b.UntilMove().Done() }
 	for attempt := range retry.Attempts(ctx, retry.Plan{Min: backoffFirst, Max: backoffMax, Jitter: true}, moved) {
 		var found []ma.Multiaddr
@@ -206,7 +183,6 @@ func (b *bootstrapper) identifyPeers(ctx context.Context, addrs []ma.Multiaddr, 
 			}
 			return peers
 		}
-		markAsked()
 		markTried()
 	}
 	return nil
@@ -281,16 +257,16 @@ func (b *bootstrapper) redialUntilKeyChanges(ctx context.Context, p peer.AddrInf
 				b.Log.Warn("a bootstrap peer can't be used", "peer", p.ID, "err", mismatch)
 			}
 		}
-		if err == nil || place.Err() == nil { // otherwise a move has cancelled the dial, and the next one follows at once
-			markTried()
-		}
 		if err != nil {
+			if place.Err() == nil { // otherwise a move has cancelled the dial, and the next one follows at once
+				markTried()
+			}
 			b.logFailedDial(ctx, attempt.Number == 1, "peer", p.ID, "err", err)
 			continue
 		}
 		b.Log.Info("connected to bootstrap peer", "peer", p.ID)
 		opened := time.Now()
-		b.useConnUntilLost(ctx, p.ID)
+		b.useConnUntilLost(ctx, p.ID, markTried)
 		if ctx.Err() == nil && b.Host.Network().Connectedness(p.ID) != network.Connected {
 			b.Log.Info("lost bootstrap peer", "peer", p.ID)
 		}
@@ -302,9 +278,9 @@ func (b *bootstrapper) redialUntilKeyChanges(ctx context.Context, p peer.AddrInf
 	return ""
 }
 
-// useConnUntilLost sends this peer's records to the connected bootstrap peer p, and returns when the present direct
-// connections to p are closed or dead. Later connections do not count, because p may have restarted in between.
-func (b *bootstrapper) useConnUntilLost(ctx context.Context, p peer.ID) {
+// useConnUntilLost holds a slot at the connected bootstrap peer p, and sends it this peer's records. It returns when the present
+// direct connections to p are closed or dead. Later connections do not count, because p may have restarted in between.
+func (b *bootstrapper) useConnUntilLost(ctx context.Context, p peer.ID, markTried func()) {
 	lost := make(chan struct{}, 1)
 	watch := &network.NotifyBundle{DisconnectedF: func(_ network.Network, c network.Conn) {
 		if c.RemotePeer() == p {
@@ -319,11 +295,13 @@ func (b *bootstrapper) useConnUntilLost(ctx context.Context, p peer.ID) {
 	if b.dht.Knows(p) {
 		b.Entered() // the DHT itself calls Entered only for new members
 	}
-	var refill sync.WaitGroup
-	defer refill.Wait()
+	var uses sync.WaitGroup
+	defer uses.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	refill.Go(func() { b.dht.Refill(ctx, p, b.Changed) })
+	uses.Go(func() { b.KeepSlot(ctx, p, markTried) })
+	uses.Go(func() { b.dht.Refill(ctx, p, b.Changed) })
+
 	for slices.ContainsFunc(b.Host.Network().ConnsToPeer(p), isInUse) {
 		wait := checkEvery
 		if b.dht != nil && b.dht.CountConnected() == 0 {
@@ -404,12 +382,4 @@ func (b *bootstrapper) waitDHT(ctx context.Context) (joined bool) {
 
 func (b *bootstrapper) isBootstrapPeer(p peer.ID) bool {
 	return slices.ContainsFunc(b.knownPeers(), func(a peer.AddrInfo) bool { return a.ID == p })
-}
-
-// hasPublicBootstrapConn reports whether a bootstrap peer is connected over the internet, and so may be a relay for
-// this peer.
-func (b *bootstrapper) hasPublicBootstrapConn() bool {
-	return slices.ContainsFunc(b.Host.Network().Conns(), func(c network.Conn) bool {
-		return b.isBootstrapPeer(c.RemotePeer()) && netaddr.IsOnInternet(c.RemoteMultiaddr())
-	})
 }

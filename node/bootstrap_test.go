@@ -82,9 +82,7 @@ func TestBootstrapPeerNeedsNoID(t *testing.T) {
 	helper, _ := start(t, Config{Role: RoleHelper, Listen: at, Bootstrap: boot}) // all machines have the same settings
 	eventually(t, "the peer is in the DHT", func() bool { return early.DHTPeers() == 1 })
 	late, _ := start(t, Config{Bootstrap: boot})
-	if relay := <-late.findRelayCandidates(t.Context(), 1); relay.ID != helper.ID() {
-		t.Errorf("the first candidate for a relay is %v, want %s", relay, helper.ID())
-	}
+	eventually(t, "the peer has a slot", func() bool { return slices.Contains(late.slots.list(), helper.ID()) })
 }
 
 // lineWatcher notices a text in a log.

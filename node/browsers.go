@@ -85,9 +85,8 @@ func (n *Node) BrowserAddrs() []peer.AddrInfo {
 	addrs := webrtc.AddrsFor(known, n.webrtc.Certhash())
 	for relay := range groupByRelay(known) {
 		if hash := n.relayCerthash(relay); hash != nil && !n.InClosedNetwork() { // a page is an outsider, which the relay refuses
-			circuit := ma.StringCast("/p2p/" + relay.String() + "/p2p-circuit")
 			for _, a := range webrtc.AddrsFor(n.host.Peerstore().Addrs(relay), hash) {
-				addrs = append(addrs, ma.Join(a, circuit))
+				addrs = append(addrs, ma.Join(a, netaddr.CircuitVia(relay)))
 			}
 		}
 	}

@@ -10,8 +10,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/transport"
 	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/client"
 	ma "github.com/multiformats/go-multiaddr"
-	manet "github.com/multiformats/go-multiaddr/net"
-	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 	"github.com/p2pshare/p2pshare/node/internal/relay"
 )
@@ -47,17 +45,28 @@ func (n *Node) addCircuitTransport() error {
 
 // Dial implements transport.Transport.
 func (t circuitTransport) Dial(ctx context.Context, a ma.Multiaddr, p peer.ID) (transport.CapableConn, error) {
-	if relay := netaddr.RelayOf(a); relay.ID != "" {
-		relays := groupByRelay(t.node.host.Peerstore().Addrs(p))
-		for _, other := range relays[relay.ID] {
-			relay.Addrs = append(relay.Addrs, netaddr.RelayOf(other).Addrs...)
-		}
-		if len(relays) > 1 { // the test costs a round trip
-			t.node.checker.CloseSilent(ctx, relay.ID)
-		}
-		if err := t.node.host.Connect(ctx, relay); err != nil {
-			return nil, fmt.Errorf("connect to relay: %w", err)
-		}
+	relay := netaddr.RelayOf(a)
+	if relay.ID == "" {
+		return t.Client.Dial(ctx, a, p)
+	}
+
+	relays := groupByRelay(t.node.host.Peerstore().Addrs(p))
+	for _, other := range relays[relay.ID] {
+		relay.Addrs = append(relay.Addrs, netaddr.RelayOf(other).Addrs...)
+	}
+	relay.Addrs = append(relay.Addrs, t.node.bootstrapper.addrsOf(relay.ID)...)
+
+	if len(relays) > 1 { // the test costs a round trip
+		t.node.checker.CloseSilent(ctx, relay.ID)
+	}
+	if err := t.node.host.Connect(ctx, relay); err != nil {
+		return nil, fmt.Errorf("connect to relay: %w", err)
+	}
+
+	// The connection gets the address at which this peer really reaches the relay. Identify chooses by it which addresses of p
+	// are believed, and reports it to p; see package punch.
+	if used := t.node.AddrOf(relay.ID); used != nil && !netaddr.Relayed(used) {
+		a = used.Encapsulate(netaddr.CircuitVia(relay.ID))
 	}
 	return t.Client.Dial(ctx, a, p)
 }
@@ -67,62 +76,13 @@ func (t circuitTransport) Dial(ctx context.Context, a ma.Multiaddr, p peer.ID) (
 func (n *Node) addOtherRelayPorts(addrs []ma.Multiaddr) []ma.Multiaddr {
 	all := slices.Clone(addrs)
 	for relay := range groupByRelay(addrs) {
-		circuit := ma.StringCast("/p2p/" + relay.String() + "/p2p-circuit")
 		for _, a := range n.host.Peerstore().Addrs(relay) {
 			if netaddr.IsPlainTCP(a) && !netaddr.IsPrivate(a) {
-				all = append(all, a.Encapsulate(circuit))
+				all = append(all, a.Encapsulate(netaddr.CircuitVia(relay)))
 			}
 		}
 	}
 	return all
-}
-
-// reservationTag is the tag with which AutoRelay protects the connection to a relay at which this peer has a slot.
-const reservationTag = "autorelay"
-
-// updateNearRelayAddrs derives the addresses through a bootstrap peer at home or on an intranet from the present addresses of that
-// peer. AutoRelay uses only those that were public at the time of the reservation. But a server behind a router learns its
-// public address later, and the connection from its own network outlasts a change of that address.
-func (n *Node) updateNearRelayAddrs(addrs []ma.Multiaddr) []ma.Multiaddr {
-	if !lifecycle.IsClosed(n.listening) || n.bootstrapper == nil {
-		return addrs
-	}
-	for _, relay := range n.bootstrapper.knownPeers() {
-		if !n.isNearRelay(relay.ID) {
-			continue
-		}
-		present := slices.DeleteFunc(n.host.Peerstore().Addrs(relay.ID), func(a ma.Multiaddr) bool {
-			return !manet.IsPublicAddr(a) || netaddr.Has(a, ma.P_WEBRTC_DIRECT)
-		})
-		if near := n.AddrOf(relay.ID); len(present) == 0 && near != nil {
-			present = append(present, near)
-		}
-		addrs = slices.DeleteFunc(addrs, func(a ma.Multiaddr) bool { return netaddr.RelayOf(a).ID == relay.ID })
-		circuit := ma.StringCast("/p2p/" + relay.ID.String() + "/p2p-circuit")
-		for _, a := range present[:min(len(present), nearRelayAddrsMax)] {
-			addrs = append(addrs, a.Encapsulate(circuit))
-		}
-	}
-	return addrs
-}
-
-const nearRelayAddrsMax = 16
-
-// HasNearBootstrapPeer reports whether this peer uses a bootstrap peer at a private address. It can't know from where others
-// reach that peer.
-//
-// It is for p2pshare itself, and may change.
-func (n *Node) HasNearBootstrapPeer() bool {
-	return slices.ContainsFunc(n.bootstrapper.knownPeers(), func(p peer.AddrInfo) bool {
-		scope, ok := narrowestScopeTo(n.host.Network(), p.ID)
-		return ok && scope == netaddr.ScopePrivate && n.canUseBootstrapPeer(p.ID)
-	})
-}
-
-// isNearRelay reports whether this peer has a slot at the relay p, and reaches it at a private address.
-func (n *Node) isNearRelay(p peer.ID) bool {
-	scope, ok := narrowestScopeTo(n.host.Network(), p)
-	return ok && scope == netaddr.ScopePrivate && n.host.ConnManager().IsProtected(p, reservationTag)
 }
 
 // The reasons for which a relay that carries content refuses that. An ErrRelayOnly may match one of them.

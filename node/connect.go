@@ -12,6 +12,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 	"github.com/p2pshare/p2pshare/node/internal/relay"
+	"github.com/p2pshare/p2pshare/node/patience"
 )
 
 // Connect dials p at the given and all known addresses, including those on the local network. If no address
@@ -48,10 +49,41 @@ func (n *Node) connectPeer(ctx context.Context, p peer.AddrInfo, askDHT bool, di
 	if n.Connected(p.ID) {
 		return n.dialWithDHTFallback(ctx, p, askDHT, dial)
 	}
+
+	p.Addrs = append(p.Addrs, n.askForPrivateAddrs(ctx, p)...)
 	return n.checker.DialAndExplain(ctx, p.ID, slices.Concat(p.Addrs, n.host.Peerstore().Addrs(p.ID)), func() error {
 		return n.dialWithDHTFallback(ctx, p, askDHT, dial)
 	})
 }
+
+// privateAddrsWait limits the question for private addresses, which takes one round trip.
+const privateAddrsWait = 500 * time.Millisecond
+
+// askForPrivateAddrs returns the private addresses of p, which the wide DHT does not carry. It only asks the bootstrap peers
+// that this peer itself reaches at a private address, such as over a VPN. So the dial can begin with the direct ways.
+func (n *Node) askForPrivateAddrs(ctx context.Context, p peer.AddrInfo) (private []ma.Multiaddr) {
+	isRelayed := len(n.host.Network().ConnsToPeer(p.ID)) > 0
+	if n.dht == nil || isRelayed || slices.ContainsFunc(slices.Concat(p.Addrs, n.host.Peerstore().Addrs(p.ID)), isPrivateAndDirect) {
+		return nil
+	}
+
+	ctx, cancel := patience.WithTimeout(ctx, privateAddrsWait)
+	defer cancel()
+
+	for _, server := range n.bootstrapper.knownPeers() {
+		if !n.isConnectedPrivately(server.ID) {
+			continue
+		}
+		told, err := n.dht.AskForAddrs(ctx, server.ID, p.ID)
+		if err != nil {
+			n.log.Debug("a bootstrap peer has not named a peer's addresses", "peer", server.ID, "err", err)
+		}
+		private = append(private, ma.FilterAddrs(n.AcceptAddrs(server.ID, told), isPrivateAndDirect)...)
+	}
+	return private
+}
+
+func isPrivateAndDirect(a ma.Multiaddr) bool { return netaddr.IsPrivate(a) && !netaddr.Relayed(a) }
 
 // dialWithDHTFallback dials p at its known addresses or, if these fail and askDHT is set, at those in the DHTs.
 func (n *Node) dialWithDHTFallback(ctx context.Context, p peer.AddrInfo, askDHT bool, dial func(context.Context, peer.AddrInfo) error) error {

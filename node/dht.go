@@ -243,12 +243,12 @@ func (n *Node) Values(ctx context.Context, key string) iter.Seq[[]byte] {
 	return untilNodeCloses(n, ctx, func(ctx context.Context) iter.Seq[[]byte] { return n.dht.Values(ctx, key) })
 }
 
-// IsInWideDHT reports whether this peer knows a member of the DHT of publicly reachable peers.
+// IsInWideDHT reports whether this peer knows a member of the DHT of bootstrap peers and publicly reachable peers.
 //
 // It is for p2pshare itself, and may change.
 func (n *Node) IsInWideDHT() bool { return n.dht != nil && n.dht.Dual.WAN.RoutingTable().Size() > 0 }
 
-// WideValues is like Values, but only asks the DHT of publicly reachable peers.
+// WideValues is like Values, but only asks the DHT of bootstrap peers and publicly reachable peers.
 func (n *Node) WideValues(ctx context.Context, key string) iter.Seq[[]byte] {
 	return untilNodeCloses(n, ctx, func(ctx context.Context) iter.Seq[[]byte] { return n.dht.WideValues(ctx, key) })
 }

@@ -22,13 +22,14 @@ type FarReach struct {
 type FarWay int
 
 const (
-	FarNoDHT    FarWay = iota // Config.NoDHT is set
-	FarUnwanted               // this peer uses neither a public network nor bootstrap peers
-	FarNoAnswer               // no server of a DHT answers
-	FarNoRoute                // others can find this peer, but it has no address that they can dial
-	FarMainline               // only with a code, or as a known device
-	FarRelay                  // this peer has a place at a relay
-	FarDirect                 // this peer has a public address
+	FarNoDHT         FarWay = iota // Config.NoDHT is set
+	FarUnwanted                    // this peer uses neither a public network nor bootstrap peers
+	FarNoAnswer                    // no server of a DHT answers
+	FarNoRoute                     // others can find this peer, but it has no address that they can dial
+	FarMainline                    // only with a code, or as a known device
+	FarRelay                       // this peer has a place at a relay
+	FarDirect                      // this peer has a public address
+	FarNearBootstrap               // only for those who have joined its bootstrap peer, of which it knows no public address
 )
 
 // FarReach returns what this peer knows now. It sends nothing. It is for p2pshare itself, and may change.
@@ -40,6 +41,7 @@ func (n *Node) FarReach() FarReach {
 		isWanted:         n.HasIPFS() || n.HasMainline() || n.BootstrapPeers() > 0,
 		isInIPFS:         n.IPFSPeers() > 0,
 		isInOwnDHT:       n.BootstrapPeers() > 0 && n.DHTPeers() > 0,
+		hasNearBootstrap: n.HasNearBootstrapPeer(),
 		meetsInMainline:  mainline.Nodes > 0,
 		hasLostBootstrap: len(absent.Bootstrap) > 0 && n.DHTPeers()+n.IPFSPeers() == 0,
 		tested:           n.Reachability(),
@@ -54,6 +56,7 @@ type farFacts struct {
 	isWanted         bool // it uses a public network or bootstrap peers
 	isInIPFS         bool // a server of the IPFS network answers
 	isInOwnDHT       bool // it has bootstrap peers, and a member of their DHT answers
+	hasNearBootstrap bool // see Node.HasNearBootstrapPeer
 	meetsInMainline  bool // codes and known devices work through Mainline
 	hasLostBootstrap bool // its addresses may still name the bootstrap peers as relays for a moment
 	tested           network.Reachability
@@ -89,6 +92,8 @@ func (f farFacts) findWay() FarWay {
 		return FarRelay
 	case f.meetsInMainline:
 		return FarMainline
+	case f.isInOwnDHT && f.hasNearBootstrap:
+		return FarNearBootstrap
 	case isFound:
 		return FarNoRoute
 	}

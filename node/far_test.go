@@ -20,6 +20,7 @@ func TestJudgeFarReach(t *testing.T) {
 		"only a public address":  {farFacts{hasDHT: true}, []ma.Multiaddr{public}, FarReach{Way: FarUnwanted, ByLink: true}},
 		"no server answers":      {farFacts{hasDHT: true, isWanted: true}, []ma.Multiaddr{public}, FarReach{Way: FarNoAnswer, ByLink: true}},
 		"a server without relay": {farFacts{hasDHT: true, isWanted: true, isInOwnDHT: true}, []ma.Multiaddr{private}, FarReach{Way: FarNoRoute}},
+		"a server in a VPN":      {farFacts{hasDHT: true, isWanted: true, isInOwnDHT: true, hasNearBootstrap: true}, []ma.Multiaddr{private}, FarReach{Way: FarNearBootstrap}},
 		"IPFS without relay":     {farFacts{hasDHT: true, isWanted: true, isInIPFS: true}, []ma.Multiaddr{private}, FarReach{Way: FarNoRoute}},
 		"a relay of IPFS":        {farFacts{hasDHT: true, isWanted: true, isInIPFS: true}, []ma.Multiaddr{private, relay}, FarReach{FarRelay, true, true, true}},
 		"a firewall":             {farFacts{hasDHT: true, isWanted: true, isInOwnDHT: true, tested: behindNAT}, []ma.Multiaddr{private, public}, FarReach{Way: FarNoRoute, ByLink: true}},

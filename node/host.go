@@ -2,7 +2,6 @@ package node
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -13,7 +12,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/libp2p/go-libp2p/p2p/host/autorelay"
 	basichost "github.com/libp2p/go-libp2p/p2p/host/basic"
 	"github.com/libp2p/go-libp2p/p2p/muxer/yamux"
 	"github.com/libp2p/go-libp2p/p2p/net/connmgr"
@@ -21,8 +19,6 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/security/noise"
 	libp2ptls "github.com/libp2p/go-libp2p/p2p/security/tls"
 	ma "github.com/multiformats/go-multiaddr"
-	"github.com/p2pshare/p2pshare/node/chans"
-	"github.com/p2pshare/p2pshare/node/internal/ipfs"
 	"github.com/p2pshare/p2pshare/node/internal/membership"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 	"github.com/p2pshare/p2pshare/node/internal/transports"
@@ -67,7 +63,7 @@ func (n *Node) newHost() (host.Host, error) {
 		libp2p.ConnectionGater(&n.gater),
 		libp2p.UserAgent(cmp.Or(n.cfg.UserAgent, "p2pshare")),
 		libp2p.AddrsFactory(func(known []ma.Multiaddr) []ma.Multiaddr {
-			return n.updateNearRelayAddrs(n.outside.addExternalAddrs(n.correctInterfaceAddrs(known)))
+			return n.addSlotAddrs(n.outside.addExternalAddrs(n.correctInterfaceAddrs(known)))
 		}),
 		metricsOption(n.cfg.Metrics),
 		// By default, libp2p stops dialling over IPv6 or UDP if nearly all such dials fail. A dial also
@@ -125,61 +121,6 @@ func (n *Node) reachabilityOptions() []libp2p.Option {
 		opts = append(opts, libp2p.NATManager(func(network.Network) basichost.NATManager { return &n.ports }))
 	}
 	return opts
-}
-
-// relayOptions returns the options of AutoRelay, which reserves slots at relays while this peer is behind a NAT.
-func (n *Node) relayOptions() []autorelay.Option {
-	// Small networks have one or two relays, so use the first one at once.
-	few := 1
-	patience := time.Duration(0)
-	backoff := time.Minute
-	if len(n.cfg.Bootstrap) == 0 { // the relays come from the public IPFS network, which has many, so wait until there is a choice
-		few = 4
-		patience = ipfs.RelayPatience
-		if len(n.cfg.IPFSPeers) == 0 { // the real public network has thousands of relays, so there is no need to retry one that has failed
-			backoff = time.Hour
-		}
-	}
-	return []autorelay.Option{autorelay.WithMinCandidates(few), autorelay.WithNumRelays(2), autorelay.WithBootDelay(patience),
-		autorelay.WithMinInterval(5 * time.Second), autorelay.WithBackoff(backoff),
-		autorelay.WithMetricsTracer(n.slot.init(n.cfg.metricsRegisterer()))}
-}
-
-// startAutoRelay starts AutoRelay, unless it is running or this peer needs no relays.
-func (n *Node) startAutoRelay() (err error) {
-	if n.cfg.Role != RolePeer || n.cfg.Offline || n.cfg.Host != nil || n.autoRelay != nil {
-		return nil
-	}
-	options := append(n.relayOptions(), autorelay.WithPeerSource(n.findRelayCandidates))
-	n.autoRelay, err = autorelay.NewAutoRelay(n.host, options...)
-	if err != nil {
-		return fmt.Errorf("look for relays: %w", err)
-	}
-	n.autoRelay.Start()
-	return nil
-}
-
-// findRelayCandidates offers relays to AutoRelay: the bootstrap peers, once this peer listens, and then servers
-// of the public IPFS DHT.
-func (n *Node) findRelayCandidates(ctx context.Context, count int) <-chan peer.AddrInfo {
-	offer := make(chan peer.AddrInfo, count)
-	go func() { // ends with ctx, which AutoRelay cancels
-		defer close(offer)
-		if chans.Await(ctx, n.listening) != nil {
-			return
-		}
-		for p := range n.bootstrapper.awaitPeers(ctx) {
-			if count == 0 {
-				break
-			}
-			count--
-			offer <- p // does not block, because the channel has room for all requested relays
-		}
-		if n.HasIPFS() && n.relaySearches.awaitNextSearch(ctx, n) {
-			n.ipfs.Load().OfferRelays(ctx, offer, count)
-		}
-	}()
-	return offer
 }
 
 // closingGater refuses new dials when the node closes, because libp2p panics if a direct dial selects its

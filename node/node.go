@@ -3,8 +3,8 @@
 // define what streams carry.
 //
 // A peer is a libp2p host. It prefers TCP with TLS to QUIC. It is a member of two Kademlia DHTs:
-// /p2pshare/kad/1.0.0 for publicly reachable peers, and /p2pshare/lan/kad/1.0.0 for peers on private or
-// loopback addresses. It enters the DHTs through bootstrap peers, and reconnects when it has lost them.
+// /p2pshare/kad/1.0.0 for bootstrap peers and publicly reachable peers, and /p2pshare/lan/kad/1.0.0 for peers on
+// private or loopback addresses. It enters the DHTs through bootstrap peers, and reconnects when it has lost them.
 //
 // The usual sequence:
 //
@@ -34,6 +34,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -229,7 +230,7 @@ type Node struct {
 	transports *transports.Set
 	webrtc     *webrtc.Transport // nil: web pages can't connect
 	relay      *relay.Relay      // nil: this peer is not a relay
-	slot       relaySlot
+	slots      relaySlots
 
 	relaySearches relaySearches
 	life          Lifetime
@@ -307,6 +308,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		IDChanged:   cfg.BootstrapChanged,
 		CompareKeys: n.awaitKeyComparison,
 		Entered:     n.signalJoined,
+		KeepSlot:    n.keepSlot,
 		Changed:     n.NextChange,
 		Log:         n.log,
 	})
@@ -339,9 +341,6 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		if err = n.createIPFSClient(ctx); err != nil {
 			return nil, err
 		}
-	}
-
-	if len(cfg.Bootstrap) > 0 || n.cfg.usesIPFS() {
 		if err = n.startAutoRelay(); err != nil {
 			return nil, err
 		}
@@ -474,7 +473,7 @@ const addrSettle = 500 * time.Millisecond
 // then contain old addresses.
 func (n *Node) announceAddrChanges(ctx context.Context) error {
 	events := []any{new(event.EvtLocalAddressesUpdated), new(event.EvtAutoRelayAddrsUpdated)}
-	if n.cfg.Role == RolePeer && len(n.cfg.Bootstrap) > 0 { // see updateNearRelayAddrs
+	if n.cfg.Role == RolePeer && len(n.cfg.Bootstrap) > 0 { // see addSlotAddrs
 		events = append(events, new(event.EvtPeerIdentificationCompleted))
 	}
 	sub, err := n.host.EventBus().Subscribe(events)
@@ -492,8 +491,10 @@ func (n *Node) announceAddrChanges(ctx context.Context) error {
 			return nil
 		case e := <-sub.Out():
 			met, isOtherPeer := e.(event.EvtPeerIdentificationCompleted)
-			if !isOtherPeer || n.isNearRelay(met.Peer) {
+			if !isOtherPeer {
 				settle.Reset(addrSettle)
+			} else if slices.Contains(n.slots.list(), met.Peer) { // it may have new addresses
+				n.updateReachabilityAndAddrs()
 			}
 		case <-settle.C:
 			had := public

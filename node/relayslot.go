@@ -3,87 +3,177 @@ package node
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/libp2p/go-libp2p/p2p/host/autorelay"
+	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/client"
 	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/pb"
-	mh "github.com/multiformats/go-multihash"
-	"github.com/p2pshare/p2pshare/node/internal/ipfs"
+	ma "github.com/multiformats/go-multiaddr"
+	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
-	"github.com/prometheus/client_golang/prometheus"
+	"github.com/p2pshare/p2pshare/node/patience"
+	"github.com/p2pshare/p2pshare/node/retry"
 )
 
-// relaySlot records whether relays have room for this peer. libp2p only reports this to its metrics, so
-// relaySlot is a metrics tracer.
-type relaySlot struct {
-	autorelay.MetricsTracer
+// A peer holds a slot at the relay of each connected bootstrap peer, so that all who have joined that peer can reach it. It
+// does so even if it has a public address, because the others may have another IP version, or only a VPN.
+
+const (
+	// slotTag protects the connection to a bootstrap peer at which this peer has a slot.
+	slotTag = "slot"
+	// slotAddrsMax limits the addresses through one bootstrap peer.
+	slotAddrsMax = 16
+)
+
+// reserveAgain has the pauses after a bootstrap peer has given no slot, because it is full or is no relay.
+var reserveAgain = retry.Plan{Min: time.Second, Max: time.Minute, Jitter: true}
+
+// relaySlots has the slots of this peer. The zero value is ready, and its methods are safe for concurrent use.
+type relaySlots struct {
 	refused atomic.Bool // the last relay that was asked had no room
-}
 
-// init returns the metrics tracer for AutoRelay. Its metrics are registered in r.
-func (s *relaySlot) init(r prometheus.Registerer) autorelay.MetricsTracer {
-	s.MetricsTracer = autorelay.NewMetricsTracer(autorelay.WithRegisterer(r))
-	return s
-}
-
-// ReservationRequestFinished implements autorelay.MetricsTracer.
-func (s *relaySlot) ReservationRequestFinished(isRefresh bool, err error) {
-	var refusal client.ReservationError
-	s.refused.Store(errors.As(err, &refusal) && refusal.Status == pb.Status_RESERVATION_REFUSED)
-	s.MetricsTracer.ReservationRequestFinished(isRefresh, err)
+	mu   sync.Mutex
+	held map[peer.ID]int // guarded by mu: for each bootstrap peer, the calls of keepSlot that have a slot there
 }
 
 // RelaysFull reports whether the last relay that this peer asked for a reservation was full.
-func (n *Node) RelaysFull() bool { return n.slot.refused.Load() }
+func (n *Node) RelaysFull() bool { return n.slots.refused.Load() }
 
-// RelayKey returns the key for finding relays that carry content. They announce it in the public IPFS DHT;
-// see FindProvidersIPFS.
-func RelayKey() mh.Multihash { return ipfs.RelayKey() }
+// keepSlot holds a slot at the connected bootstrap peer p until ctx ends. It calls markTried after the first attempt.
+func (n *Node) keepSlot(ctx context.Context, p peer.ID, markTried func()) {
+	defer markTried()
+	if !n.cfg.usesRelays() {
+		return
+	}
 
-// relaySearchMin and relaySearchMax limit the time between two searches for relays in the public IPFS DHT.
-// Each search needs two lookups.
-const (
-	relaySearchMin = 5 * time.Second
-	relaySearchMax = 10 * time.Minute
-)
-
-// relaySearches delays the searches for relays in the public IPFS DHT. AutoRelay would repeat them
-// continuously if it finds fewer relays than it needs.
-type relaySearches struct {
-	mu  sync.Mutex    // guards the fields below; awaitNextSearch may hold it for minutes, but no other call has to wait, because AutoRelay never makes two calls at the same time
-	gap time.Duration // time until the next search; 0: the search may begin immediately
-	had bool          // this peer had a relay at the last check
-}
-
-// awaitNextSearch waits until the next search may begin. It returns false if ctx ends first. The wait doubles with each
-// search, and is short again after this peer has lost its relay or has moved to another network.
-func (s *relaySearches) awaitNextSearch(ctx context.Context, n *Node) (mayBegin bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	due := time.NewTimer(s.gap)
-	defer due.Stop()
-	for {
-		changed := n.NextChange()
-		has := slices.ContainsFunc(n.host.Addrs(), netaddr.Relayed)
-		if s.had && !has {
-			s.gap = 0
-			due.Reset(0)
+	var release func()
+	for attempt := range retry.Attempts(ctx, reserveAgain) {
+		slot, err := n.reserveSlot(ctx, p)
+		if err != nil {
+			n.log.Debug("no slot at a bootstrap peer", "peer", p, "err", err)
+		} else {
+			attempt.Pause = max(time.Until(slot.Expiration)/2, reserveAgain.Max)
 		}
-		s.had = has
-		select {
-		case <-due.C:
-			s.gap = min(max(2*s.gap, relaySearchMin), relaySearchMax)
-			return true
-		case <-n.Moved():
-			s.gap = relaySearchMin
-			return true
-		case <-changed:
-		case <-ctx.Done():
-			return false
+
+		if err == nil && release == nil {
+			release = n.announceSlot(p)
+			defer release()
 		}
+		markTried()
 	}
 }
+
+func (n *Node) reserveSlot(ctx context.Context, p peer.ID) (*client.Reservation, error) {
+	ctx, cancel := patience.WithTimeout(network.WithNoDial(ctx, "slot"), dialWait)
+	defer cancel()
+
+	slot, err := client.Reserve(ctx, resettingHost{n.host}, peer.AddrInfo{ID: p})
+	n.slots.recordAnswer(err)
+	return slot, err
+}
+
+// resettingHost resets a stream when the context of NewStream ends. client.Reserve would wait a minute for a dead relay.
+type resettingHost struct{ host.Host }
+
+func (h resettingHost) NewStream(ctx context.Context, p peer.ID, protocols ...protocol.ID) (network.Stream, error) {
+	s, err := h.Host.NewStream(ctx, p, protocols...)
+	if err == nil {
+		context.AfterFunc(ctx, func() { s.Reset() })
+	}
+	return s, err
+}
+
+// announceSlot adds the addresses through p to those of this peer, until release is called.
+func (n *Node) announceSlot(p peer.ID) (release func()) {
+	n.slots.add(p, 1)
+	n.host.ConnManager().Protect(p, slotTag)
+	n.updateReachabilityAndAddrs()
+
+	return func() {
+		if n.slots.add(p, -1) == 0 {
+			n.host.ConnManager().Unprotect(p, slotTag)
+		}
+		n.updateReachabilityAndAddrs()
+	}
+}
+
+// addSlotAddrs adds the addresses through the bootstrap peers at which this peer has a slot. They follow the present addresses
+// of those peers, because a server behind a router learns its public address late, and that address may change.
+func (n *Node) addSlotAddrs(addrs []ma.Multiaddr) []ma.Multiaddr {
+	for _, relay := range n.slots.list() {
+		addrs = slices.DeleteFunc(addrs, func(a ma.Multiaddr) bool { return netaddr.RelayOf(a).ID == relay })
+		for _, a := range n.listRelayAddrs(relay) {
+			addrs = append(addrs, a.Encapsulate(netaddr.CircuitVia(relay)))
+		}
+	}
+	return addrs
+}
+
+func (n *Node) listRelayAddrs(relay peer.ID) []ma.Multiaddr {
+	return chooseRelayAddrs(n.AddrOf(relay), n.host.Peerstore().Addrs(relay))
+}
+
+// chooseRelayAddrs returns the addresses of a relay that this peer tells others. It prefers public ones, and then the one at
+// which it is connected. A relay that has only loopback addresses is of no use to others.
+func chooseRelayAddrs(connected ma.Multiaddr, announced []ma.Multiaddr) []ma.Multiaddr {
+	if connected == nil || netaddr.Relayed(connected) {
+		return nil
+	}
+
+	usable := ma.Unique(ma.FilterAddrs(append(announced, connected), func(a ma.Multiaddr) bool {
+		return !manet.IsIPLoopback(a) && !netaddr.Relayed(a) && !netaddr.Has(a, ma.P_WEBRTC_DIRECT)
+	}))
+	if public := ma.FilterAddrs(usable, manet.IsPublicAddr); len(public) > 0 {
+		usable = public
+	} else if ma.Contains(usable, connected) {
+		usable = []ma.Multiaddr{connected}
+	}
+	return usable[:min(len(usable), slotAddrsMax)]
+}
+
+// HasNearBootstrapPeer reports whether this peer uses a bootstrap peer at a private address. It can't know from where others
+// reach that peer.
+//
+// It is for p2pshare itself, and may change.
+func (n *Node) HasNearBootstrapPeer() bool {
+	return slices.ContainsFunc(n.bootstrapper.knownPeers(), func(p peer.AddrInfo) bool {
+		return n.isConnectedPrivately(p.ID) && n.canUseBootstrapPeer(p.ID) && len(n.listRelayAddrs(p.ID)) > 0
+	})
+}
+
+// recordAnswer records the result of a request for a slot.
+func (s *relaySlots) recordAnswer(err error) {
+	refusal, isRefused := errors.AsType[client.ReservationError](err)
+	s.refused.Store(isRefused && refusal.Status == pb.Status_RESERVATION_REFUSED)
+}
+
+// add changes the number of holders of the slot at p, and returns it. A server that is configured with two addresses has two.
+func (s *relaySlots) add(p peer.ID, change int) (holders int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if s.held == nil {
+		s.held = map[peer.ID]int{}
+	}
+	s.held[p] += change
+	if s.held[p] == 0 {
+		delete(s.held, p)
+	}
+	return s.held[p]
+}
+
+func (s *relaySlots) list() []peer.ID {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Sorted(maps.Keys(s.held))
+}
+
+// usesRelays reports whether this peer reserves slots.
+func (c *Config) usesRelays() bool { return c.Role == RolePeer && !c.Offline && c.Host == nil }

@@ -36,6 +36,8 @@ const (
 	// relayAfter is how long content waits for a hole punch before it uses a relay. Attempts to punch a hole
 	// continue afterwards.
 	relayAfter = 4 * time.Second
+	// relayAfterGuess replaces relayAfter for a peer that does not know its public address.
+	relayAfterGuess = time.Second
 	// punchesFailedAfter is the age of a relayed connection from which content no longer waits.
 	punchesFailedAfter = 3 * relayAfter
 	// openTries is how many times OpenContent tries to open a stream.
@@ -161,7 +163,11 @@ func (n *Node) tryOpenContent(ctx context.Context, p peer.ID, proto protocol.ID,
 	}
 	mayGetDirect := time.Since(c.Stat().Opened) < punchesFailedAfter
 	if netaddr.ViaConn(c) == ViaRelay && !o.Relay && mayGetDirect {
-		punching, cancel := patience.WithTimeout(ctx, relayAfter)
+		wait := relayAfter
+		if !n.punch.KnowsOwnAddr() {
+			wait = relayAfterGuess + max(0, relayAfterGuess-time.Since(c.Stat().Opened)) // on a new connection, the other side begins
+		}
+		punching, cancel := patience.WithTimeout(ctx, wait)
 		s, err := n.Open(punching, p, proto, OpenOptions{})
 		cancel()
 		if err == nil {

@@ -1,8 +1,8 @@
-// Package kademlia is this peer's membership in p2pshare's two Kademlia DHTs, one among publicly reachable
-// peers and one among peers on private addresses. It announces and finds provider records and values. It does
-// not connect to bootstrap peers, and it does not know what the keys mean.
+// Package kademlia is this peer's membership in p2pshare's two Kademlia DHTs, a wide one among bootstrap peers and
+// publicly reachable peers, and one among peers on private addresses. It announces and finds provider records and values.
+// It does not connect to bootstrap peers, and it does not know what the keys mean.
 //
-// Start with DHT in kademlia.go. Announcements are in provide.go and sweep.go, their repetitions in again.go,
+// Start with DHT in kademlia.go. The peers and addresses that each DHT accepts are in admit.go. Announcements are in provide.go and sweep.go, their repetitions in again.go,
 // refill.go and repeats.go, lookups with a limited number of requests in lookup.go, and value records in value.go.
 package kademlia
 
@@ -176,7 +176,8 @@ func (r *DHT) newDualDHT() (*dual.DHT, error) {
 		dual.WanDHTOption(
 			dht.ProtocolPrefix(ProtocolPrefix),
 			dht.Mode(mode),
-			dht.RoutingTableFilter(mayEnterWANTable),
+			dht.RoutingTableFilter(r.mayEnterWANTable),
+			dht.AddressFilter(r.filterWideAddrs),
 			dht.RoutingTablePeerDiversityFilter(newDiversityFilter(r.Host)),
 			dht.Datastore(namespace.Wrap(r.records, datastore.NewKey("/wan"))),
 		),
@@ -226,43 +227,6 @@ func (h directHost) NewStream(ctx context.Context, p peer.ID, protocols ...proto
 		return nil, network.ErrLimitedConn
 	}
 	return h.Host.NewStream(ctx, p, protocols...)
-}
-
-// mayEnterLANTable reports whether a peer may enter the LAN DHT's table. It must be connected over the local network
-// or loopback, or kad-dht must consider it local. Other customers of the same internet provider are refused,
-// because they must not see what is shared only on the local network.
-func mayEnterLANTable(d any, p peer.ID) bool {
-	h, ok := d.(*dht.IpfsDHT)
-	if !ok {
-		return false
-	}
-
-	conns := h.Host().Network().ConnsToPeer(p)
-	isOverLAN := func(c network.Conn) bool { return netaddr.ViaConn(c) == netaddr.ViaLAN }
-	if slices.ContainsFunc(conns, isOverLAN) {
-		return true
-	}
-
-	isOverCarrier := func(c network.Conn) bool {
-		ip, _ := netaddr.IPOf(c.RemoteMultiaddr())
-		return netaddr.CarrierSpace.Contains(ip)
-	}
-	return dht.PrivateRoutingTableFilter(d, p) && !slices.ContainsFunc(conns, isOverCarrier)
-}
-
-// mayEnterWANTable reports whether a peer may enter the public DHT's table. Either kad-dht considers the peer
-// public, or this peer has dialled it at a public address. The second rule is for a bootstrap peer in a cloud,
-// which may not know its public address yet.
-func mayEnterWANTable(d any, p peer.ID) bool {
-	if dht.PublicRoutingTableFilter(d, p) {
-		return true
-	}
-
-	isDialledOnInternet := func(c network.Conn) bool {
-		return netaddr.IsOnInternet(c.RemoteMultiaddr()) && c.Stat().Direction == network.DirOutbound
-	}
-	h, ok := d.(*dht.IpfsDHT)
-	return ok && slices.ContainsFunc(h.Host().Network().ConnsToPeer(p), isDialledOnInternet)
 }
 
 // filterAndStoreProviderAddrs stores the addresses of a peer that announces itself to this server. It removes very long

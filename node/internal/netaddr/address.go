@@ -38,6 +38,11 @@ func RelayOf(a ma.Multiaddr) peer.AddrInfo {
 	return *relay
 }
 
+// CircuitVia returns the address that leads through a relay, and names that only by its ID.
+func CircuitVia(relay peer.ID) ma.Multiaddr {
+	return ma.StringCast("/p2p/" + relay.String() + "/p2p-circuit")
+}
+
 // WithIP replaces the IP address at the beginning of a multiaddr.
 func WithIP(m ma.Multiaddr, ip netip.Addr) ma.Multiaddr {
 	host, err := manet.FromIP(ip.AsSlice())

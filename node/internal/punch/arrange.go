@@ -26,7 +26,7 @@ import (
 func (x *Puncher) exchangeAddrs(ctx context.Context, p peer.ID) (to target, halfRTT time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, punchWait)
 	defer cancel()
-	own := x.observed.findPublicAddrs(ctx)
+	own := x.observed.findPublicAddrs(ctx, p)
 	if len(own) == 0 {
 		return to, 0, errNoAddress
 	}
@@ -67,7 +67,7 @@ func (x *Puncher) answerPunch(ctx context.Context, s network.Stream) error {
 	if err != nil {
 		return err
 	}
-	own := x.observed.findPublicAddrs(ctx)
+	own := x.observed.findPublicAddrs(ctx, p)
 	if len(own) == 0 {
 		return errNoAddress
 	}

@@ -3,7 +3,7 @@
 // data.
 //
 // Start with Puncher in punch.go. In arrange.go, the two peers agree when to dial. In seen.go and ask.go,
-// this peer finds its own public addresses.
+// this peer finds its own public addresses. near.go has the ways past a relay at a private address.
 package punch
 
 import (
@@ -113,6 +113,9 @@ func New(h host.Host, t *transports.Set, pages *webrtc.Transport, s *serving.Han
 
 // IP4 returns the public IPv4 address at which most peers see this peer, or the zero Addr.
 func (x *Puncher) IP4() netip.Addr { return x.observed.mostReportedIPv4() }
+
+// KnowsOwnAddr reports whether this peer knows a public address of its own. Otherwise it can only guess one.
+func (x *Puncher) KnowsOwnAddr() bool { return len(x.observed.knownAddrs()) > 0 }
 
 // ForgetAddrs forgets the addresses at which relays have seen this peer. Call it when the machine has moved
 // to another network.
@@ -334,6 +337,10 @@ func (x *Puncher) AwaitDirect(ctx context.Context, p peer.ID) error {
 			return ErrRelayOnly
 		case !busy && quiet >= punchQuiet && !refused:
 			err := x.attemptHolePunch(ctx, p)
+			cannotPunch := errors.Is(err, errNoAddress) || errors.Is(err, errPunchRefused)
+			if cannotPunch && x.dialPastNearRelay(ctx, p) {
+				return nil
+			}
 			if errors.Is(err, errNoAddress) {
 				return ErrRelayOnly
 			}

@@ -37,6 +37,7 @@ type observedAddrs struct {
 
 	mu        sync.Mutex
 	reported  map[network.Conn]ma.Multiaddr // guarded by mu: the reported address for each open connection
+	relayIPs  map[network.Conn]netip.Addr   // guarded by mu: see recordRelayIP
 	answers   map[int]relayAnswer           // guarded by mu: the relays' answers for ma.P_TCP and ma.P_UDP
 	questions map[int]chan struct{}         // guarded by mu: for each transport about which relays are being asked, a channel that is closed when this has ended
 	change    chans.Bell                    // guarded by mu: wakes goroutines that wait for a newly reported address
@@ -66,6 +67,7 @@ func (s *observedAddrs) init(h host.Host, t *transports.Set, handlers *serving.H
 	s.handlers = handlers
 	s.log = log
 	s.reported = map[network.Conn]ma.Multiaddr{}
+	s.relayIPs = map[network.Conn]netip.Addr{}
 	s.answers = map[int]relayAnswer{}
 	s.questions = map[int]chan struct{}{}
 }
@@ -87,6 +89,7 @@ func (s *observedAddrs) run(ctx context.Context, told event.Subscription) {
 		case e := <-told.Out():
 			if e, ok := e.(event.EvtPeerIdentificationCompleted); ok {
 				s.recordObservedAddr(e.Conn, e.ObservedAddr)
+				s.recordRelayIP(e.Conn, e.ObservedAddr)
 				if slices.Contains(e.Protocols, relayProtocol) && netaddr.Punchable(e.Conn.RemoteMultiaddr()) {
 					s.handlers.Spawn(s.askForMissingAddrs)
 				}
@@ -116,10 +119,10 @@ func (s *observedAddrs) usesListenPort(a ma.Multiaddr) bool {
 	})
 }
 
-// findPublicAddrs returns at most punchAddrsMax public addresses at which other peers may reach this one, possibly only
+// findPublicAddrs returns at most punchAddrsMax public addresses at which p may reach this peer, possibly only
 // after a hole punch. If the address for a transport is unknown, it first asks relays. If no address is known
 // at all, it waits up to a second, because a new connection may report one.
-func (s *observedAddrs) findPublicAddrs(ctx context.Context) []ma.Multiaddr {
+func (s *observedAddrs) findPublicAddrs(ctx context.Context, p peer.ID) []ma.Multiaddr {
 	waiting, cancel := context.WithTimeout(ctx, askMax)
 	defer cancel()
 	for {
@@ -127,9 +130,15 @@ func (s *observedAddrs) findPublicAddrs(ctx context.Context) []ma.Multiaddr {
 		heard := s.change.Next()
 		s.mu.Unlock()
 		s.askForMissingAddrs(ctx)
-		if addrs := s.knownAddrs(); len(addrs) > 0 {
-			return addrs
+
+		addrs := s.knownAddrs()
+		if !slices.ContainsFunc(addrs, isIPv4) {
+			addrs = append(s.guessAddrs(p), addrs...)
 		}
+		if len(addrs) > 0 {
+			return addrs[:min(len(addrs), punchAddrsMax)]
+		}
+
 		if chans.Await(waiting, heard) != nil {
 			return nil
 		}
@@ -159,8 +168,7 @@ func (s *observedAddrs) knownAddrs() []ma.Multiaddr {
 	slices.SortFunc(told, func(a, b ma.Multiaddr) int {
 		return cmp.Or(votes[string(b.Bytes())]-votes[string(a.Bytes())], a.Compare(b))
 	})
-	addrs = ma.Unique(append(addrs, told...))
-	return addrs[:min(len(addrs), punchAddrsMax)]
+	return ma.Unique(append(addrs, told...))
 }
 
 // mostReportedIPv4 returns the public IPv4 address that most peers have reported, or the zero Addr if there is none.
@@ -267,7 +275,8 @@ func (s *observedAddrs) connectedRelays(transport int) []peer.AddrInfo {
 		p := c.RemotePeer()
 		at := c.RemoteMultiaddr()
 		ip, _ := netaddr.IPOf(at)
-		if !netaddr.Supports(s.host, p, relayProtocol) || !ip.Is4() || !netaddr.Punchable(at) {
+		mayBeOutside := ip.Is4() && !ip.IsLoopback() && !netaddr.Relayed(at) // also at a private address, which a proxy may have made up
+		if !mayBeOutside || !netaddr.Supports(s.host, p, relayProtocol) {
 			continue
 		}
 		for _, a := range store.Addrs(p) {
