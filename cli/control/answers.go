@@ -42,6 +42,7 @@ const (
 	ReachDirect      ReachReason = "direct"       // this peer has a public address
 	ReachRelay       ReachReason = "relay"        // this peer has a place at a relay
 	ReachByCode      ReachReason = "by_code"      // only with a code, or as a known device
+	ReachBootstrap   ReachReason = "bootstrap"    // only for devices that have joined its bootstrap peer
 	ReachNoDHT       ReachReason = "no_dht"       // no_dht is set
 	ReachNoAnswer    ReachReason = "no_answer"    // no server of a DHT answers
 	ReachNoRoute     ReachReason = "no_route"     // others can find this peer, but it has no address that they can dial
@@ -94,13 +95,14 @@ func newNearbyAnswer(f Finding, neighbors int) ReachAnswer {
 }
 
 var elsewhereAnswers = map[node.FarWay]ReachAnswer{
-	node.FarNoDHT:    {State: ReachNo, Why: ReachNoDHT},
-	node.FarUnwanted: {State: ReachNo, Why: ReachSwitchedOff},
-	node.FarNoAnswer: {State: ReachNo, Why: ReachNoAnswer},
-	node.FarNoRoute:  {State: ReachNo, Why: ReachNoRoute},
-	node.FarMainline: {State: ReachYes, Why: ReachByCode},
-	node.FarRelay:    {State: ReachYes, Why: ReachRelay},
-	node.FarDirect:   {State: ReachYes, Why: ReachDirect},
+	node.FarNoDHT:         {State: ReachNo, Why: ReachNoDHT},
+	node.FarUnwanted:      {State: ReachNo, Why: ReachSwitchedOff},
+	node.FarNoAnswer:      {State: ReachNo, Why: ReachNoAnswer},
+	node.FarNoRoute:       {State: ReachNo, Why: ReachNoRoute},
+	node.FarMainline:      {State: ReachYes, Why: ReachByCode},
+	node.FarRelay:         {State: ReachYes, Why: ReachRelay},
+	node.FarNearBootstrap: {State: ReachYes, Why: ReachBootstrap},
+	node.FarDirect:        {State: ReachYes, Why: ReachDirect},
 }
 
 func newElsewhereAnswer(way node.FarWay, isConnecting bool) ReachAnswer {

@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -87,6 +88,9 @@ func (s *Server) examineWay(reach share.LinkReach) (local, far []Finding) {
 	if absent, dialling := s.cfg.Node.Disconnected(); reach == share.LinkNetwork && !dialling {
 		far = health.DescribeDisconnected(absent)
 	}
+	if reach == share.LinkNetwork && s.cfg.Node.HasDHT() && s.cfg.Node.HasNearBootstrapPeer() {
+		far = append(far, finding.ReachViaBootstrap.Report(nil))
+	}
 	return local, far
 }
 
@@ -151,7 +155,7 @@ func (s *Server) findShareObstacles(ctx context.Context, sh share.Share, reach s
 		closed = append(closed, finding.ReachOnlyWithKey.Report(nil))
 	}
 	if sh.Scope.LANOnly || !sh.Area.IsZero() {
-		return finding.AsObstacles(local, closed)
+		return finding.AsObstacles(local, s.examineNeighborAddrs(sh), closed)
 	}
 	if absent, dialling := s.cfg.Node.Disconnected(); reach == share.LinkNetwork && dialling {
 		for _, f := range health.DescribeDisconnected(absent) {
@@ -159,6 +163,21 @@ func (s *Server) findShareObstacles(ctx context.Context, sh share.Share, reach s
 		}
 	}
 	return finding.AsObstacles(local, far, closed, connecting)
+}
+
+// examineNeighborAddrs reports the neighbors that a share for the local network refuses.
+func (s *Server) examineNeighborAddrs(sh share.Share) []Finding {
+	refused, isAll := s.cfg.Library.RefusedSubnets(sh)
+	subnets := s.formatSubnets(refused)
+	if len(subnets) == 0 {
+		return nil
+	}
+
+	kind := finding.ReachSomeNeighbors
+	if isAll {
+		kind = finding.ReachNoNeighbors
+	}
+	return []Finding{kind.Report(share.Values{"subnets": strings.Join(subnets, ", ")})}
 }
 
 const isolationHint = "no other device was seen on this network. If one runs there, its firewall may be in the way (run p2pshare doctor on it), " +

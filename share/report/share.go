@@ -278,6 +278,11 @@ func whyNoDHT(n *node.Node) string {
 	if n.HasIPFS() {
 		return "no entry peer of the IPFS network responds"
 	}
+
+	absent, _ := n.Disconnected()
+	if n.BootstrapPeers() > 0 && len(absent.Bootstrap) == 0 {
+		return "the bootstrap peer answers, but serves no DHT for this device"
+	}
 	switch n := n.BootstrapPeers(); n {
 	case 0:
 		return "no bootstrap peer is configured"

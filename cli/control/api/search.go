@@ -63,5 +63,9 @@ const KeyClosed = "reach.closed"
 // KeyMostHomes is the key of the obstacle that a code works only if the receiver's router allows a direct connection.
 const KeyMostHomes = "reach.most_homes"
 
+// KeyViaBootstrap is the key of the obstacle that devices on other networks must have joined this peer's bootstrap peer. It is
+// for p2pshare itself, and may change.
+const KeyViaBootstrap = "reach.via_bootstrap"
+
 // SameObstacle reports whether a and b tell the user the same.
 func SameObstacle(a, b Obstacle) bool { return a.Message == b.Message }

@@ -95,6 +95,9 @@ var (
 	OnlyNearby = declare(Kind{area: AreaDHT, subject: "peers", key: "doctor.only_nearby", weight: api.Warn,
 		text:   "no bootstrap peer is configured and no DHT peer is connected: names are found only on the local network",
 		remedy: "run p2pshare bootstrap on a device with a public address, and type the line that it prints here"})
+	BootstrapWithoutDHT = declare(Kind{area: AreaDHT, subject: "peers", key: "doctor.bootstrap_no_dht", weight: api.Fail,
+		text:   "the bootstrap peer answers, but serves no DHT for this device",
+		remedy: "run p2pshare bootstrap on that device, without --no-dht"})
 	NoBootstrap = declare(Kind{area: AreaDHT, subject: "peers", key: "doctor.no_bootstrap", weight: api.Fail,
 		text:   "none of {n} bootstrap peers could be reached",
 		remedy: fault.BootstrapRemedy})
@@ -176,10 +179,21 @@ var (
 		remedy: fault.IPFSRemedy})
 	ReachMostHomes = declare(Kind{area: AreaNAT, subject: "reachability", key: api.KeyMostHomes, weight: api.OK,
 		text: "some networks can't connect, because this device has neither an open port nor a relay of its own"})
+	ReachViaBootstrap = declare(Kind{area: AreaDHT, subject: "reachability", key: api.KeyViaBootstrap, weight: api.OK,
+		text: "devices on other networks must have joined your bootstrap peer"})
+	ReachNoNeighbors = declare(Kind{area: AreaLAN, subject: "addresses", key: "reach.neighbors_refused", weight: api.Warn,
+		text: neighborsRefused, remedy: neighborsRefusedRemedy})
+	ReachSomeNeighbors = declare(Kind{area: AreaNAT, subject: "addresses", key: "reach.neighbors_refused", weight: api.Warn,
+		text: neighborsRefused, remedy: neighborsRefusedRemedy})
 	ReachNoWayIn = declare(Kind{area: AreaNAT, subject: "reachability", key: "reach.no_way_in", weight: api.Warn,
 		text: "devices elsewhere can find this one, but have no way in so far"})
 	ReachUnposted = declare(Kind{area: AreaMainline, subject: "network", key: "reach.connecting", weight: api.OK, untested: true,
 		text: "the code is not in the public networks yet"})
 	ReachConnecting = declare(Kind{area: AreaDHT, subject: "peers", key: "reach.connecting", weight: api.OK, untested: true,
 		text: "{cause} so far"})
+)
+
+const (
+	neighborsRefused       = "neighbors in {subnets} are refused, because their addresses are not private"
+	neighborsRefusedRemedy = "add it again with --to CONTACT in place of --lan-only, or without either for everybody"
 )

@@ -92,7 +92,7 @@ func (s *sendPrinter) printEvent(e api.Event) {
 	case *offers.Reach:
 		s.invites = s.invites && e.Reach == share.LinkNetwork && len(e.Flags) == 0
 		text := human.Reach(e.Reach, e.Obstacles)
-		if command := human.GetCommand(e.Flags, s.code); len(e.Flags) > 0 && command != s.command && (e.Reach == share.LinkAnywhere || len(e.Obstacles) == 0) {
+		if command := human.GetCommand(e.Flags, s.code); len(e.Flags) > 0 && command != s.command && (e.Reach == share.LinkAnywhere || human.IsUnhindered(e.Obstacles)) {
 			text += ", with " + command
 		}
 		s.printReachLine(text, e.Obstacles...)

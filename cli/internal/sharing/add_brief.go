@@ -76,7 +76,7 @@ func (p *pathAdder) printHowToGet(hello api.Hello) {
 	switch reach := reachText(p.con, e); {
 	case reach == "":
 		con.PrintInfo("until   %s", until)
-	case len(e.Obstacles) == 0:
+	case human.IsUnhindered(e.Obstacles):
 		con.PrintInfo("reach   %s, until %s", reach, until)
 	default:
 		con.PrintInfo("reach   %s\nuntil   %s", reach, until)

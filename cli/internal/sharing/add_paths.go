@@ -341,7 +341,7 @@ func reachText(con *console.Console, e *control.Added) string {
 	case e.Reach == share.LinkNetwork && con.IsOffline():
 		return "on the first network that this device joins (it is on none now)"
 	case e.ViaBootstrap:
-		return human.QualifiedReach("on this network and through your bootstrap peer", e.Reach, e.Obstacles)
+		return human.QualifiedReach(human.ViaBootstrap, e.Reach, e.Obstacles)
 	case e.GoesFar:
 		return human.QualifiedReach("for now on this network", e.Reach, e.Obstacles)
 	case e.Reach == share.LinkNetwork:

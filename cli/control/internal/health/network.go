@@ -174,6 +174,8 @@ func (p *Peer) examineNetwork(ctx context.Context) (findings []api.Finding) {
 		findings = append(findings, describeAbsentBootstrap(absent, finding.BootstrapRefuses))
 	case n.Role() == node.RoleHelper && n.HasDHT():
 		findings = append(findings, p.describeBootstrapRole())
+	case n.HasDHT() && n.DHTPeers() == 0 && n.BootstrapPeers() > len(absent.Bootstrap):
+		findings = append(findings, finding.BootstrapWithoutDHT.Report(nil))
 	case !n.HasIPFS() || n.BootstrapPeers() > 0 || n.DHTPeers() > 0: // otherwise it uses only the public IPFS network, which examineIPFS checks
 		findings = append(findings, examineDHT(n.HasDHT(), n.BootstrapPeers(), n.DHTPeers()))
 	}
