@@ -176,7 +176,7 @@ func TestBrowserAddrsLeadThroughTheRelay(t *testing.T) {
 	own := relay.BrowserAddrs()[0].Addrs[0]
 	want := ma.StringCast(own.String() + "/p2p/" + relay.ID().String() + "/p2p-circuit")
 	n, _ := start(t, Config{Listen: loopbackQUIC, NoDHT: true, Bootstrap: []peer.AddrInfo{relay.AddrInfo()},
-		Announce: []ma.Multiaddr{ma.StringCast(relay.Addrs()[0].String() + "/p2p/" + relay.ID().String() + "/p2p-circuit")}}) // AutoRelay ignores relays on loopback
+		Announce: []ma.Multiaddr{ma.StringCast(relay.Addrs()[0].String() + "/p2p/" + relay.ID().String() + "/p2p-circuit")}}) // a peer announces no relay on loopback
 	for deadline := time.Now().Add(10 * time.Second); !ma.Contains(n.BrowserAddrs()[0].Addrs, want); {
 		if time.Now().After(deadline) {
 			t.Fatalf("BrowserAddrs() = %s, want also %s", n.BrowserAddrs(), want)

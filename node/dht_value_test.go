@@ -39,9 +39,9 @@ func TestAValueOutlivesWhoPutIt(t *testing.T) {
 	putter, stopPutter := start(t, Config{Bootstrap: boot, Values: values, Dir: t.TempDir()})
 	asker, _ := start(t, Config{Bootstrap: boot, Values: values, Role: RoleVisitor})
 	for _, n := range []*Node{putter, asker} {
-		if !n.WaitDHT(t.Context()) {
-			t.Fatal("a node did not enter the DHT")
-		}
+		eventually(t, "the bootstrap peer is in both DHTs", func() bool {
+			return n.IsInWideDHT() && n.dht.Dual.LAN.RoutingTable().Size() > 0
+		})
 	}
 	put := func(n *Node, value string, want int, fails bool) {
 		t.Helper()
@@ -56,10 +56,10 @@ func TestAValueOutlivesWhoPutIt(t *testing.T) {
 		}
 		return best
 	}
-	put(putter, "old", 1, false)
-	put(putter, "newer", 1, false)
+	put(putter, "old", 2, false)
+	put(putter, "newer", 2, false)
 	put(putter, "old", 0, true) // it has a better one itself
-	put(asker, "old", 1, false) // the servers have a better one
+	put(asker, "old", 2, false) // the servers have a better one
 	put(putter, "bad", 0, true) // refused here already
 	if _, err := putter.PutValue(t.Context(), "/other/key", []byte("x"), ReachAll); err == nil {
 		t.Error("a value of a namespace without a validator was put")

@@ -108,7 +108,6 @@ func (n *Node) announceSlot(p peer.ID) (release func()) {
 // of those peers, because a server behind a router learns its public address late, and that address may change.
 func (n *Node) addSlotAddrs(addrs []ma.Multiaddr) []ma.Multiaddr {
 	for _, relay := range n.slots.list() {
-		addrs = slices.DeleteFunc(addrs, func(a ma.Multiaddr) bool { return netaddr.RelayOf(a).ID == relay })
 		for _, a := range n.listRelayAddrs(relay) {
 			addrs = append(addrs, a.Encapsulate(netaddr.CircuitVia(relay)))
 		}

@@ -107,13 +107,14 @@ func (r *DHT) sendUnlessRepeated(ctx context.Context, d *dht.IpfsDHT, o outgoing
 	return nil
 }
 
-// listEntriesIfOnlyServers returns the servers of the public DHT if all of them are bootstrap peers, and this peer is none.
+// listEntriesIfOnlyServers returns the servers of the wide DHT if all of them are distant bootstrap peers, and this peer is none.
 func (r *DHT) listEntriesIfOnlyServers(d *dht.IpfsDHT) []peer.ID {
 	if d != r.Dual.WAN || d.RoutingTable().Size() >= correctorCopies || slices.Contains(r.Host.Mux().Protocols(), protocolWAN) {
 		return nil
 	}
 	servers := d.RoutingTable().ListPeers()
-	if slices.ContainsFunc(servers, func(p peer.ID) bool { return !r.IsEntry(p) }) {
+	needsLookup := func(p peer.ID) bool { return !r.IsEntry(p) || r.Dual.LAN.RoutingTable().Find(p) != "" }
+	if slices.ContainsFunc(servers, needsLookup) {
 		return nil
 	}
 	return servers
