@@ -176,7 +176,8 @@ func (n *Node) Provide(ctx context.Context, key mh.Multihash, reach Reach) (sent
 // yields each peer once, as it is found, until the lookups are complete or ctx ends. An AddrInfo may have no
 // addresses; Connect then looks for them. It yields nothing if this peer is in no DHT, or alone in them.
 //
-// The results are hints, because any peer can announce itself for any key.
+// The results are hints, because any peer can announce itself for any key, and many may have left since. Of each answer
+// in the two DHTs, the providers that the server is connected to come first.
 func (n *Node) FindProviders(ctx context.Context, key mh.Multihash) iter.Seq[peer.AddrInfo] {
 	return func(yield func(peer.AddrInfo) bool) {
 		located := map[peer.ID]bool{} // for each peer that was found, whether it has an address
@@ -201,10 +202,14 @@ type DHTQuery struct {
 	Distance []byte // SHA-256 of the key, XOR SHA-256 of the server's ID
 	Answered bool
 	Referred int // the number of other servers that the answer names
+	// Connected has the providers that the server says it is connected to. It is empty in the public IPFS DHT.
+	Connected []peer.AddrInfo
 }
 
-// WithQueryWatcher returns a context with which FindProviders calls watch when it asks a server, and again when that
-// answers. The calls come from several goroutines. It is for p2pshare itself, and may change.
+// WithQueryWatcher returns a context with which FindProviders and FindProvidersWithin call watch when they ask a server, and
+// again before they yield the providers in its answer. The calls come from several goroutines.
+//
+// It is for p2pshare itself, and may change.
 func WithQueryWatcher(ctx context.Context, watch func(DHTQuery)) context.Context {
 	if ctx == nil || watch == nil {
 		return ctx

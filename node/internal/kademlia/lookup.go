@@ -37,6 +37,9 @@ const (
 	// four more round trips.
 	lookupWait     = time.Second
 	lookupDialWait = 2500 * time.Millisecond
+	// lookupRequestMax limits a whole request, as in kad-dht. An answer that has begun may take that long, because one with a
+	// thousand providers has some hundred kilobytes.
+	lookupRequestMax = 10 * time.Second
 	// lookupAnswerMax limits the size of an answer, as network.MessageSizeMax in kad-dht.
 	lookupAnswerMax = 4 << 20
 )
@@ -53,11 +56,7 @@ func (r *DHT) FindProvidersWithin(ctx context.Context, key mh.Multihash, closest
 		}
 
 		var searches []lifecycle.Search[peer.AddrInfo]
-		for _, l := range []*Lookup{
-			{DHT: r.Dual.WAN, Protocol: protocolWAN, Accept: publicAddrs},
-			{DHT: r.Dual.LAN, Protocol: protocolLAN, Accept: netaddr.PreferNonLoopback},
-		} {
-			l.Key = key
+		for _, l := range r.newLookups(key) {
 			l.Closest = closest
 			l.Parallel = lookupParallel
 			l.sent = sent
@@ -77,6 +76,14 @@ func (r *DHT) FindProvidersWithin(ctx context.Context, key mh.Multihash, closest
 	}
 }
 
+// newLookups returns a lookup for each of the two DHTs. The caller sets their limits.
+func (r *DHT) newLookups(key mh.Multihash) []*Lookup {
+	return []*Lookup{
+		{DHT: r.Dual.WAN, Protocol: protocolWAN, Accept: publicAddrs, Key: key},
+		{DHT: r.Dual.LAN, Protocol: protocolLAN, Accept: netaddr.PreferNonLoopback, Key: key},
+	}
+}
+
 func publicAddrs(addrs []ma.Multiaddr) []ma.Multiaddr {
 	return slices.DeleteFunc(slices.Clone(addrs), func(a ma.Multiaddr) bool {
 		s, _, ok := netaddr.ScopeOf(a)
@@ -85,7 +92,7 @@ func publicAddrs(addrs []ma.Multiaddr) []ma.Multiaddr {
 }
 
 // Lookup asks the servers of one DHT that are closest to a key. Unlike the lookups of kad-dht, it does not wait for slow
-// and unreachable servers before it asks others, and it can be repeated.
+// and unreachable servers before it asks others, it can be repeated, and it keeps which providers a server is connected to.
 type Lookup struct {
 	DHT      *dht.IpfsDHT
 	Protocol protocol.ID                         // of the DHT
@@ -97,7 +104,8 @@ type Lookup struct {
 	// provides the key.
 	Record func() []ma.Multiaddr
 
-	sent func() bool
+	sent       func() bool
+	isThorough bool // see askServerThoroughly
 
 	mu     sync.Mutex // guards the fields below
 	state  map[peer.ID]peerState
@@ -115,13 +123,13 @@ const (
 	stateFailed
 )
 
-// Run calls found for each provider in an answer, and returns when the closest servers have answered. If it is called
-// again, it begins with the servers that are already known.
+// Run calls found for each provider in an answer, first for those that the server is connected to. It returns when the closest
+// servers have answered. If it is called again, it begins with the servers that are already known.
 func (l *Lookup) Run(ctx context.Context, found func(peer.AddrInfo)) {
 	l.resetAndSeedServers()
 
 	own, _ := l.DHT.ProviderStore().GetProviders(ctx, l.Key)
-	for _, p := range own {
+	for _, p := range newAnswer(pb.PeerInfosToPBPeers(l.DHT.Host().Network(), own), nil).providers {
 		found(p)
 	}
 
@@ -252,16 +260,18 @@ func (l *Lookup) shouldStoreRecordAt(p peer.ID) bool {
 
 // askServerAndUpdateState asks p for providers, and for peers that are closer to the key.
 func (l *Lookup) askServerAndUpdateState(ctx context.Context, p peer.ID) (providers []peer.AddrInfo) {
-	wait := lookupWait
-	h := l.DHT.Host()
-	if h.Network().Connectedness(p) != network.Connected {
-		wait = lookupDialWait
+	ask := l.askServerBriefly
+	if l.isThorough {
+		ask = l.askServerThoroughly
 	}
-	ctx, cancel := patience.WithTimeout(ctx, wait)
-	defer cancel()
 
-	providers, closer, err := l.getProvidersAndStoreRecord(ctx, p)
+	reportQuery(ctx, l.Key, Query{Server: p})
+	a, err := ask(ctx, p)
+	if err == nil {
+		reportQuery(ctx, l.Key, Query{Server: p, Answered: true, Referred: len(a.closer), Connected: a.connected})
+	}
 
+	h := l.DHT.Host()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.state[p] = stateAnswered
@@ -269,7 +279,7 @@ func (l *Lookup) askServerAndUpdateState(ctx context.Context, p peer.ID) (provid
 		l.state[p] = stateFailed
 	}
 
-	for _, q := range closer[:min(len(closer), lookupPeersMax)] {
+	for _, q := range a.closer[:min(len(a.closer), lookupPeersMax)] {
 		addrs := l.Accept(q.Addrs)
 		_, known := l.state[q.ID]
 		if known || q.ID == h.ID() || len(addrs) == 0 {
@@ -278,32 +288,97 @@ func (l *Lookup) askServerAndUpdateState(ctx context.Context, p peer.ID) (provid
 		l.state[q.ID] = stateKnown
 		h.Peerstore().AddAddrs(q.ID, addrs, peerstore.TempAddrTTL)
 	}
-	return providers
+	return a.providers
 }
 
-// getProvidersAndStoreRecord sends GET_PROVIDERS to p, and then the record if p should store it.
-func (l *Lookup) getProvidersAndStoreRecord(ctx context.Context, p peer.ID) (providers, closer []peer.AddrInfo, err error) {
-	s, err := l.DHT.Host().NewStream(ctx, p, l.Protocol)
+func (l *Lookup) isConnected(p peer.ID) bool {
+	return l.DHT.Host().Network().Connectedness(p) == network.Connected
+}
+
+// askServerBriefly gives up on a server that does not begin to answer soon.
+func (l *Lookup) askServerBriefly(ctx context.Context, p peer.ID) (answer, error) {
+	if l.isConnected(p) {
+		return l.getProvidersAndStoreRecord(ctx, p, lookupWait)
+	}
+	return l.getProvidersAndStoreRecord(ctx, p, lookupDialWait)
+}
+
+// askServerThoroughly treats a server as kad-dht does. It waits for a slow one, and removes one that has left from the routing
+// table. It keeps the addresses of the providers, because those from an earlier answer may be outdated.
+func (l *Lookup) askServerThoroughly(ctx context.Context, p peer.ID) (answer, error) {
+	wasConnected := l.isConnected(p)
+	a, err := l.getProvidersAndStoreRecord(ctx, p, lookupRequestMax)
+	if err != nil && wasConnected && ctx.Err() == nil { // the server may have restarted since
+		a, err = l.getProvidersAndStoreRecord(ctx, p, lookupRequestMax)
+	}
+	if err != nil && ctx.Err() == nil && !l.isConnected(p) {
+		l.DHT.RoutingTable().RemovePeer(p)
+	}
+
+	for _, q := range a.providers {
+		if q.ID != l.DHT.PeerID() && !l.isConnected(q.ID) {
+			l.DHT.Host().Peerstore().AddAddrs(q.ID, l.Accept(q.Addrs), peerstore.TempAddrTTL)
+		}
+	}
+	return a, err
+}
+
+// answer is what a server knows about a key.
+type answer struct {
+	providers []peer.AddrInfo // begins with connected
+	connected []peer.AddrInfo // the providers that the server says it is connected to
+	closer    []peer.AddrInfo // other servers
+}
+
+// newAnswer puts the connected providers first. A record outlives its provider by up to two days, so most others may have left.
+func newAnswer(providers, closer []*pb.Message_Peer) answer {
+	var connected, others []*pb.Message_Peer
+	for _, p := range providers {
+		if p.GetConnection() == pb.Message_CONNECTED {
+			connected = append(connected, p)
+		} else {
+			others = append(others, p)
+		}
+	}
+
+	all := addrInfos(slices.Concat(connected, others))
+	return answer{providers: all, connected: slices.Clone(all[:len(connected)]), closer: addrInfos(closer)}
+}
+
+// getProvidersAndStoreRecord sends GET_PROVIDERS to p, and then the record if p should store it. The answer must begin within wait.
+func (l *Lookup) getProvidersAndStoreRecord(ctx context.Context, p peer.ID, wait time.Duration) (answer, error) {
+	ctx, cancel := patience.WithTimeout(ctx, lookupRequestMax)
+	defer cancel()
+	beginning, endBeginning := patience.WithTimeout(ctx, wait)
+	defer endBeginning()
+	keepWaiting := context.AfterFunc(beginning, cancel)
+
+	s, err := l.DHT.Host().NewStream(beginning, p, l.Protocol)
 	if err != nil {
-		return nil, nil, err
+		return answer{}, err
 	}
 	end := s.Reset
 	defer func() { end() }()
 	defer context.AfterFunc(ctx, func() { s.Reset() })()
 
 	if err := writeKadMessage(s, pb.NewMessage(pb.Message_GET_PROVIDERS, l.Key, 0)); err != nil {
-		return nil, nil, err
+		return answer{}, err
 	}
-	answer, err := readKadMessage(bufio.NewReader(s))
+	in := bufio.NewReader(s)
+	if _, err := in.Peek(1); err != nil {
+		return answer{}, err
+	}
+	keepWaiting()
+	m, err := readKadMessage(in)
 	if err != nil {
-		return nil, nil, fmt.Errorf("answer of %s: %w", p, err)
+		return answer{}, fmt.Errorf("answer of %s: %w", p, err)
 	}
 
 	if l.shouldStoreRecordAt(p) {
 		record := pb.NewMessage(pb.Message_ADD_PROVIDER, l.Key, 0)
 		record.ProviderPeers = pb.RawPeerInfosToPBPeers([]peer.AddrInfo{{ID: l.DHT.PeerID(), Addrs: l.Record()}})
 		if err := writeKadMessage(s, record); err != nil {
-			return nil, nil, err
+			return answer{}, err
 		}
 		end = s.Close // a reset could discard the record
 
@@ -312,7 +387,7 @@ func (l *Lookup) getProvidersAndStoreRecord(ctx context.Context, p peer.ID) (pro
 		l.mu.Unlock()
 	}
 
-	return addrInfos(answer.GetProviderPeers()), addrInfos(answer.GetCloserPeers()), nil
+	return newAnswer(m.GetProviderPeers(), m.GetCloserPeers()), nil
 }
 
 func writeKadMessage(w io.Writer, m *pb.Message) error {

@@ -188,22 +188,23 @@ func (r *DHT) sendToEachDHT(reach Reach, send func(*dht.IpfsDHT) error) (sent in
 	return len(targets) - len(failed), nil
 }
 
-// Providers asks both DHTs for the providers of key, and finds each peer once. An AddrInfo may have no
-// addresses.
+// Providers asks both DHTs for the providers of key, other than this peer. It may find a peer several times, and
+// an AddrInfo may have no addresses.
 func (r *DHT) Providers(key mh.Multihash) lifecycle.Search[peer.AddrInfo] {
 	return func(ctx context.Context, found func(peer.AddrInfo)) {
 		if r == nil {
 			return
 		}
 
-		if findQueryWatcher(ctx) != nil { // the dual DHT drops the last events of a lookup
-			for p := range lifecycle.Gather(ctx, SearchProviders(r.Dual.WAN, key), SearchProviders(r.Dual.LAN, key)) {
-				found(p)
-			}
-			return
+		var searches []lifecycle.Search[peer.AddrInfo]
+		for _, l := range r.newLookups(key) {
+			l.Closest = lookupPeersMax
+			l.Parallel = lookupRequests
+			l.isThorough = true
+			searches = append(searches, l.Run)
 		}
 
-		for p := range r.Dual.FindProvidersAsync(ctx, KeyCID(key), 0) {
+		for p := range lifecycle.Gather(ctx, searches...) {
 			if p.ID != r.Host.ID() {
 				found(p)
 			}

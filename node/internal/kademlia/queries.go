@@ -14,10 +14,11 @@ import (
 
 // Query is documented as node.DHTQuery.
 type Query struct {
-	Server   peer.ID
-	Distance []byte
-	Answered bool
-	Referred int
+	Server    peer.ID
+	Distance  []byte
+	Answered  bool
+	Referred  int
+	Connected []peer.AddrInfo
 }
 
 type watcherKey struct{}
@@ -32,7 +33,15 @@ func findQueryWatcher(ctx context.Context) func(Query) {
 	return watch
 }
 
-// SearchProviders returns a search for the providers of key in one DHT, other than this peer. It reports its requests to the
+// reportQuery completes q, and passes it to the watcher of ctx, if there is one.
+func reportQuery(ctx context.Context, key mh.Multihash, q Query) {
+	if watch := findQueryWatcher(ctx); watch != nil {
+		q.Distance = kb.Xor(kb.ConvertKey(string(key)), kb.ConvertPeerID(q.Server))
+		watch(q)
+	}
+}
+
+// SearchProviders returns kad-dht's search for the providers of key in one DHT, other than this peer. It reports its requests to the
 // watcher of its context, if there is one.
 func SearchProviders(d *dht.IpfsDHT, key mh.Multihash) lifecycle.Search[peer.AddrInfo] {
 	return func(ctx context.Context, found func(peer.AddrInfo)) {
@@ -40,10 +49,10 @@ func SearchProviders(d *dht.IpfsDHT, key mh.Multihash) lifecycle.Search[peer.Add
 		defer watching.Wait()
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel() // closes events
-		if watch := findQueryWatcher(ctx); watch != nil {
+		if findQueryWatcher(ctx) != nil {
 			var events <-chan *routing.QueryEvent
 			ctx, events = routing.RegisterForQueryEvents(ctx)
-			watching.Go(func() { reportQueries(events, key, watch) })
+			watching.Go(func() { reportEvents(ctx, key, events) })
 		}
 		for p := range d.FindProvidersAsync(ctx, KeyCID(key), 0) {
 			if p.ID != d.PeerID() {
@@ -53,11 +62,10 @@ func SearchProviders(d *dht.IpfsDHT, key mh.Multihash) lifecycle.Search[peer.Add
 	}
 }
 
-func reportQueries(events <-chan *routing.QueryEvent, key mh.Multihash, watch func(Query)) {
-	target := kb.ConvertKey(string(key))
+func reportEvents(ctx context.Context, key mh.Multihash, events <-chan *routing.QueryEvent) {
 	for e := range events {
 		if e.Type == routing.SendingQuery || e.Type == routing.PeerResponse {
-			watch(Query{Server: e.ID, Distance: kb.Xor(target, kb.ConvertPeerID(e.ID)), Answered: e.Type == routing.PeerResponse, Referred: len(e.Responses)})
+			reportQuery(ctx, key, Query{Server: e.ID, Answered: e.Type == routing.PeerResponse, Referred: len(e.Responses)})
 		}
 	}
 }
