@@ -64,6 +64,7 @@ var rows = []struct {
 	{"swarm-apart-1", rowSwarmApart(equalFiles(1))},
 	{"swarm-apart-1000", rowSwarmApart(equalFiles(1000))},
 	{"thousand", rowThousand},
+	{"departed", rowDeparted},
 	{"many", rowMany},
 	{"many-tiny", rowManyTiny},
 	{"tiny", rowTiny},

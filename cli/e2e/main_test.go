@@ -45,6 +45,7 @@ var roles = map[string]func() error{
 	"besieger":         openStreamsRole,
 	"liar":             liarRole,
 	"household":        runCrowdRole(runHousehold),
+	"depart":           runCrowdRole(announceAndDepart),
 	"await-names":      runCrowdRole(awaitNames),
 	"find-names":       runCrowdRole(findNames),
 	"tunnel":           tunnelRole,

@@ -16,6 +16,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/providers"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 	"golang.org/x/sync/errgroup"
@@ -245,12 +246,16 @@ func (s *search) notFoundError(w names.What) error {
 	case len(s.edited) > 0:
 		return report.Errorf("%s: %w", what, ErrEdited)
 	case r.Asked == 0 && r.DialErr != nil:
-		return report.WithAbsent(report.Errorf("%s: %w: %w", what, report.ErrUnreachable, r.DialErr), s.absent)
+		unreachable := report.Errorf("%s: %w: %w", what, report.ErrUnreachable, r.DialErr)
+		return report.WithAbsent(providers.WithUnasked(unreachable, s.unasked), s.absent)
 	case w.Prefix != "" && len(s.newest) > 0:
 		return report.Errorf("%s: %d publishers use this name, but no ID begins with this prefix: %w", what, len(s.newest), report.ErrNotFound)
 	}
 	if denied && s.absent.Excluded == nil { // the silence of others does not matter
 		return report.Errorf("%s: %w: %w", what, ErrNotPublished, report.ErrNotFound)
+	}
+	if s.unasked > 0 {
+		return report.Errorf("%s: %w", what, providers.NotFound(s.absent, r.Unanswered, s.unasked))
 	}
 	return report.Errorf("%s: %w", what, report.NotFoundBy(s.resolver.Node, r, s.absent, r.Unanswered))
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
-	"iter"
 	"net/netip"
 	"slices"
 	"strings"
@@ -21,6 +20,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/manifest"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/providers"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -57,15 +57,17 @@ type search struct {
 	inquiries map[peer.ID]inquiry         // results of asking known publishers
 	edited    []peer.ID                   // peers that have changed their file of this name
 	report    report.SearchReport
-	absent    node.Absent // result of the roll call
-	wide      askLimiter  // limits requests to peers that the user named or a DHT reported
-	near      askLimiter  // limits requests to peers on the local network
+	absent    node.Absent      // result of the roll call
+	claimers  map[peer.ID]bool // peers whose answers had manifests, or were invalid
+	unasked   int              // number of providers from the DHTs that had no turn
+	named     askLimiter       // limits requests to peers that the user named
+	near      askLimiter       // limits requests to peers on the local network
 }
 
 // askLimiter limits how many of the peers that one kind of source has reported are asked.
 type askLimiter struct {
 	slots chan struct{} // one token for each peer that is being asked; not guarded by search.mu
-	named int           // number of peers that sources of this kind have reported; guarded by search.mu
+	count int           // number of peers that sources of this kind have reported; guarded by search.mu
 }
 
 type question struct {
@@ -105,7 +107,8 @@ func (r *Resolver) newSearch(name names.Name, table *claims.Table, m *report.Met
 		asked:     map[peer.ID]*question{},
 		providers: map[peer.ID]bool{},
 		inquiries: map[peer.ID]inquiry{},
-		wide:      askLimiter{slots: make(chan struct{}, manifest.AskParallel)},
+		claimers:  map[peer.ID]bool{},
+		named:     askLimiter{slots: make(chan struct{}, manifest.AskParallel)},
 		near:      askLimiter{slots: make(chan struct{}, report.AskedMax)},
 	}
 }
@@ -268,7 +271,7 @@ func (s *search) askLAN(g *sync.WaitGroup) {
 // askNeighbor asks a neighbor that has the name, in a goroutine of g. It returns false if too many were asked.
 func (s *search) askNeighbor(p peer.AddrInfo, g *sync.WaitGroup) bool {
 	s.trail.Note("local network", func(e *report.Tried) { e.Count++ })
-	if !s.countAndAdmitProvider(p.ID, &s.near) {
+	if !s.countAndAdmitNeighbor(p.ID) {
 		return false
 	}
 
@@ -295,8 +298,7 @@ func (s *search) resetReportAndAskedPeers() (before report.SearchReport) {
 
 	before = s.report
 	s.report = report.SearchReport{}
-	s.wide.named = 0
-	s.near.named = 0
+	s.near.count = 0
 	s.asked = map[peer.ID]*question{}
 	s.providers = map[peer.ID]bool{}
 	return before
@@ -334,20 +336,27 @@ func (s *search) countUnanswered() (n int) {
 	return n
 }
 
-// countAndAdmitProvider counts a provider that was reported, and returns whether it may be asked.
-func (s *search) countAndAdmitProvider(p peer.ID, a *askLimiter) (mayAsk bool) {
+// countAndAdmitNeighbor counts a neighbor that has the name, and returns whether it may be asked.
+func (s *search) countAndAdmitNeighbor(p peer.ID) (mayAsk bool) {
+	s.countProvider(p)
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.near.count++
+	mayAsk = s.near.count <= report.AskedMax
+	s.report.Partial = s.report.Partial || !mayAsk
+	return mayAsk
+}
+
+func (s *search) countProvider(p peer.ID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	a.named++
 	s.providers[p] = true
 	s.report.Announced = len(s.providers)
-	s.report.Partial = s.report.Partial || a.named > report.AskedMax
-
 	if !s.settled.Load() {
 		s.meter.Sources(s.report.Announced)
 	}
-	return a.named <= report.AskedMax
 }
 
 // askPeer asks the peer p for manifests of the name. The argument a limits the number of concurrent requests;
@@ -355,7 +364,7 @@ func (s *search) countAndAdmitProvider(p peer.ID, a *askLimiter) (mayAsk bool) {
 // already, askPeer waits for that answer. It asks again only if the first request failed because no address of p
 // was known, and one is known now, or if p may have been closing, and has answered on the local network since.
 func (s *search) askPeer(ctx context.Context, p peer.AddrInfo, found bool, a *askLimiter) error {
-	if a != nil || p.ID == s.from { // the other known publishers are asked for every name
+	if found || a != nil || p.ID == s.from { // the other known publishers are asked for every name
 		s.table.Claim(p)
 	}
 
@@ -458,9 +467,14 @@ func (s *search) requestManifests(ctx context.Context, p peer.AddrInfo, found bo
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if len(answered) > 0 {
+		s.claimers[p.ID] = true
+	}
+
 	var bad *report.CorruptError
 	switch {
 	case errors.As(err, &bad):
+		s.claimers[p.ID] = true
 		s.report.Corrupt = append(s.report.Corrupt, bad)
 	case err != nil:
 		s.report.DialErr = report.Worse(s.report.DialErr, report.Errorf("%s: %w", p.ID, err))
@@ -516,28 +530,39 @@ func (s *search) askDHT(ctx context.Context, g *sync.WaitGroup) {
 	// Also ask the peers that have announced in the IPFS DHT that they have the publisher's manifest for this name.
 	if s.from != "" && s.resolver.Node.HasIPFS() {
 		g.Go(func() {
-			s.askProviders(ctx, g, s.resolver.Node.FindProvidersIPFS(ctx, manifest.NameRecordKey(s.from, s.name)))
+			s.askProviders(ctx, s.resolver.Node.FindProvidersIPFS, manifest.NameRecordKey(s.from, s.name), nil)
 		})
 	}
 
 	s.trail.Note("DHT", s.addKey)
-	lookup := ctx
-	if s.trail != nil {
-		lookup = node.WithQueryWatcher(ctx, s.trail.Queried)
-	}
-	s.askProviders(ctx, g, s.resolver.Node.FindProviders(lookup, s.name.Key()))
+	s.askProviders(ctx, s.resolver.Node.FindProviders, s.name.Key(), s.trail)
 }
 
-func (s *search) askProviders(ctx context.Context, g *sync.WaitGroup, named iter.Seq[peer.AddrInfo]) {
-	for p := range named {
-		s.trail.Note("DHT", func(e *report.Tried) { e.Count++ })
-		if !s.countAndAdmitProvider(p.ID, &s.wide) {
-			break
-		}
-
-		s.trail.Found(p, report.FoundDHT)
-		g.Go(func() { s.askPeer(ctx, p, true, &s.wide) })
+// askProviders asks the providers that find yields for key. The requests of the lookup are recorded in trail, which may be nil.
+func (s *search) askProviders(ctx context.Context, find providers.Find, key mh.Multihash, trail *report.Trail) {
+	result := providers.Ask(ctx, providers.Search{Node: s.resolver.Node, Trail: trail, Find: find, Key: key, Ask: func(p peer.AddrInfo) bool {
+		return s.askProvider(ctx, p)
+	}})
+	if result.Unasked == 0 {
+		return
 	}
+
+	s.trail.Note("DHT", func(e *report.Tried) { e.Count += result.Unasked })
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.unasked = max(s.unasked, result.Unasked)
+	s.report.Partial = true
+}
+
+func (s *search) askProvider(ctx context.Context, p peer.AddrInfo) (hasClaimed bool) {
+	s.trail.Note("DHT", func(e *report.Tried) { e.Count++ })
+	s.trail.Found(p, report.FoundDHT)
+	s.countProvider(p.ID)
+	s.askPeer(ctx, p, true, nil)
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.claimers[p.ID]
 }
 
 // askNamedPeer is like askPeer, but for a peer that the request names. If the peer's ID can't be found out, that
@@ -545,7 +570,7 @@ func (s *search) askProviders(ctx context.Context, g *sync.WaitGroup, named iter
 func (s *search) askNamedPeer(ctx context.Context, p peer.AddrInfo) {
 	p, err := s.resolver.Engine.Learn(ctx, p, s.meter)
 	if err == nil {
-		s.askPeer(ctx, p, false, &s.wide)
+		s.askPeer(ctx, p, false, &s.named)
 		return
 	}
 

@@ -63,7 +63,7 @@ func TestForeignManifestsDoNotShortenTheSearchForOnePublishers(t *testing.T) {
 		s := resolver.newSearch("x", claims.NewTable(nil), report.NewMeter(nil, report.PhaseDHT), nil)
 		s.from = test.from
 		s.first = func() { called = true }
-		if err := s.askPeer(t.Context(), eager.AddrInfo(), true, &s.wide); err != nil {
+		if err := s.askPeer(t.Context(), eager.AddrInfo(), true, nil); err != nil {
 			t.Fatal(err)
 		}
 		if called != test.want {
@@ -74,9 +74,9 @@ func TestForeignManifestsDoNotShortenTheSearchForOnePublishers(t *testing.T) {
 
 func TestProviderThatIsFoundInTwoWaysCountsOnce(t *testing.T) {
 	s := new(Resolver).newSearch("x", claims.NewTable(nil), report.NewMeter(nil, report.PhaseLAN), nil)
-	s.countAndAdmitProvider("ann", &s.near)
-	s.countAndAdmitProvider("ann", &s.wide)
-	s.countAndAdmitProvider("bob", &s.wide)
+	s.countAndAdmitNeighbor("ann")
+	s.countProvider("ann")
+	s.countProvider("bob")
 	if s.report.Announced != 2 {
 		t.Errorf("%d providers were counted, want 2", s.report.Announced)
 	}

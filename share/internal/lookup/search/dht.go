@@ -15,9 +15,16 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// providersMax is how many providers of one key are considered, because anyone can announce many false
-// providers for a word.
-const providersMax = 512
+const (
+	// providersMax is how many providers of one key are considered, because anyone can announce many false
+	// providers for a word. Those that a DHT server is connected to are counted separately.
+	providersMax = 512
+	// earlyOthersMax is how many providers that no server is connected to are asked during the lookups. They may have left, and
+	// must not use up the budget before a later answer names a connected one.
+	earlyOthersMax = 4
+	// othersEvery says that in every fourth turn it does not matter whether a provider is connected, because a server may lie about it.
+	othersEvery = 4
+)
 
 // neighborKeys returns the keys of the words that neighbors are asked for: the rarest word of each set that
 // keyWordSets returns.
@@ -117,6 +124,7 @@ type provider struct {
 	peer.AddrInfo
 	pairs, words int  // number of word pairs, and of single words, for whose keys the DHTs name the peer
 	taken        bool // the query was already sent to the peer during the lookups
+	isConnected  bool // a DHT server is connected to it
 }
 
 // providers are the peers that the DHTs name. They are guarded by search.mu.
@@ -124,6 +132,7 @@ type providers struct {
 	pairs, words int // how many pairs of words, and how many single words, a peer must provide so that it probably has a match; single words count only if pairs is 0
 	at           map[peer.ID]*provider
 	order        []*provider // all providers in at
+	earlyOthers  int         // see earlyOthersMax
 }
 
 func newProviders(keys []searchKey, alternatives bool) *providers {
@@ -142,7 +151,7 @@ func newProviders(keys []searchKey, alternatives bool) *providers {
 }
 
 // recordProvider records that a DHT has reported a peer as a provider of one of the keys.
-func (p *providers) recordProvider(a peer.AddrInfo, pair bool) *provider {
+func (p *providers) recordProvider(a peer.AddrInfo, pair bool) {
 	k := p.at[a.ID]
 	if k == nil {
 		k = &provider{AddrInfo: a}
@@ -154,7 +163,6 @@ func (p *providers) recordProvider(a peer.AddrInfo, pair bool) *provider {
 	} else {
 		k.words++
 	}
-	return k
 }
 
 // isLikelyMatch reports whether k probably has a match. If pairs of words are looked up, single words are ignored,
@@ -174,47 +182,110 @@ const OthersMax = 8
 // unaskedProviders returns the providers that were not asked yet: first those that were found under a pair of words,
 // then those that were found under every single word, and finally at most OthersMax that were found only
 // under some of the words.
-func (p *providers) unaskedProviders() (rest []peer.AddrInfo) {
-	slices.SortStableFunc(p.order, func(a, b *provider) int { return cmp.Or(b.pairs-a.pairs, b.words-a.words) })
+func (p *providers) unaskedProviders() (rest []*provider) {
+	slices.SortStableFunc(p.order, func(a, b *provider) int { return cmp.Or(b.pairs-a.pairs, b.words-a.words, compareConnected(a, b)) })
 	others := 0
 	for _, k := range p.order {
 		if k.pairs == 0 && k.words < p.words {
 			others++
 		}
 		if !k.taken && others <= OthersMax {
-			rest = append(rest, k.AddrInfo)
+			rest = append(rest, k)
 		}
 	}
 	return rest
 }
 
-// findAndAskProviders looks up the providers of one key, and records them in all. It asks a provider at once, in a goroutine of
-// g, if the provider probably has a match and is the first one of its network.
+// compareConnected sorts connected providers first.
+func compareConnected(a, b *provider) int {
+	switch {
+	case a.isConnected == b.isConnected:
+		return 0
+	case a.isConnected:
+		return -1
+	}
+	return 1
+}
+
+// keyProviders are the providers of one key. They are guarded by search.mu.
+type keyProviders struct {
+	searchKey
+	recorded          map[peer.ID]bool
+	connected, others int // for providersMax
+	isCut             bool
+}
+
+// findAndAskProviders looks up the providers of one key, and records them in all. It asks some at once, in goroutines of g.
 func (s *search) findAndAskProviders(ctx context.Context, key searchKey, all *providers, g *sync.WaitGroup) {
-	named := 0
-	for p := range s.searcher.Node.FindProvidersWithin(ctx, key.key, key.closest, s.budget.reserveLookupMessage) {
-		s.trail.Note("DHT", func(e *report.Tried) { e.Count++ })
-		s.trail.Found(p, report.FoundDHT)
-		s.mu.Lock()
-		named++
-		if named > providersMax {
-			s.left++
-			s.mu.Unlock()
-			return
+	ofKey := &keyProviders{searchKey: key, recorded: map[peer.ID]bool{}}
+	take := func(p peer.AddrInfo, isConnected bool) {
+		isNew, isDue := s.admitProvider(p, isConnected, ofKey, all)
+		if isNew {
+			s.trail.Note("DHT", func(e *report.Tried) { e.Count++ })
+			s.trail.Found(p, report.FoundDHT)
+			s.meter.Sources(s.countFoundPeer(p.ID))
 		}
-		k := all.recordProvider(p, key.pair)
-		now := all.isLikelyMatch(k) && !s.asked[p.ID] && s.networks[claimedNetwork(p)] == 0 && s.budget.reservePeerQuery()
-		if now {
-			k.taken = true
-			s.asked[p.ID] = true
-			s.networks[claimedNetwork(p)]++
-		}
-		s.mu.Unlock()
-		s.meter.Sources(s.countFoundPeer(p.ID))
-		if now {
+		if isDue {
 			g.Go(func() { s.askReservedPeer(ctx, p, whereDHT) })
 		}
 	}
+
+	lookup := node.WithQueryWatcher(ctx, func(q node.DHTQuery) {
+		for _, p := range q.Connected[:min(len(q.Connected), providersMax/closestFirst)] { // each server has its part
+			if p.ID != s.searcher.Node.ID() {
+				take(p, true)
+			}
+		}
+	})
+	for p := range s.searcher.Node.FindProvidersWithin(lookup, key.key, key.closest, s.budget.reserveLookupMessage) {
+		take(p, s.searcher.Node.Connected(p.ID))
+	}
+}
+
+// admitProvider records a provider of one key. isDue is true if the caller must ask it at once, because it probably has a match and
+// is the first one of its network.
+func (s *search) admitProvider(p peer.AddrInfo, isConnected bool, key *keyProviders, all *providers) (isNew, isDue bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	isNew = !key.recorded[p.ID]
+	if isNew && !key.admit(isConnected) {
+		if !key.isCut {
+			s.left++
+		}
+		key.isCut = true
+		return false, false
+	}
+	if isNew {
+		key.recorded[p.ID] = true
+		all.recordProvider(p, key.pair)
+	}
+
+	k := all.at[p.ID]
+	k.isConnected = k.isConnected || isConnected
+	isWorthAsking := all.isLikelyMatch(k) && !s.asked[p.ID] && s.networks[claimedNetwork(p)] == 0
+	hasTurn := k.isConnected || all.earlyOthers < earlyOthersMax
+	if !isWorthAsking || !hasTurn || !s.budget.reservePeerQuery() {
+		return isNew, false
+	}
+
+	if !k.isConnected {
+		all.earlyOthers++
+	}
+	k.taken = true
+	s.asked[p.ID] = true
+	s.networks[claimedNetwork(p)]++
+	return isNew, true
+}
+
+// admit counts a provider, and reports whether it is within providersMax.
+func (k *keyProviders) admit(isConnected bool) bool {
+	if isConnected {
+		k.connected++
+		return k.connected <= providersMax
+	}
+	k.others++
+	return k.others <= providersMax
 }
 
 func (s *search) askWaitingProviders(ctx context.Context) {
@@ -239,15 +310,23 @@ func claimedNetwork(p peer.AddrInfo) netip.Prefix {
 }
 
 // takeWaitingProvider removes and returns a waiting provider from the network in which the fewest providers were
-// asked.
+// asked. Connected providers come first.
 func (s *search) takeWaitingProvider() (peer.AddrInfo, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.waiting) == 0 {
 		return peer.AddrInfo{}, false
 	}
-	p := slices.MinFunc(s.waiting, func(a, b peer.AddrInfo) int { return s.networks[claimedNetwork(a)] - s.networks[claimedNetwork(b)] })
-	s.waiting = slices.DeleteFunc(s.waiting, func(other peer.AddrInfo) bool { return other.ID == p.ID })
-	s.networks[claimedNetwork(p)]++
-	return p, true
+
+	s.turns++
+	p := slices.MinFunc(s.waiting, func(a, b *provider) int {
+		byNetwork := s.networks[claimedNetwork(a.AddrInfo)] - s.networks[claimedNetwork(b.AddrInfo)]
+		if s.turns%othersEvery == 0 {
+			return byNetwork
+		}
+		return cmp.Or(compareConnected(a, b), byNetwork)
+	})
+	s.waiting = slices.DeleteFunc(s.waiting, func(other *provider) bool { return other == p })
+	s.networks[claimedNetwork(p.AddrInfo)]++
+	return p.AddrInfo, true
 }

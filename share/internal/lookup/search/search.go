@@ -97,7 +97,8 @@ type search struct {
 	providers map[peer.ID]bool        // the local network and a DHT may report the same one
 	asked     map[peer.ID]bool        // peers that were asked, or are being asked
 	networks  map[netip.Prefix]int    // by network: number of providers that were asked
-	waiting   []peer.AddrInfo         // providers from the DHTs that were not asked yet
+	waiting   []*provider             // providers from the DHTs that were not asked yet
+	turns     int                     // number of providers that were taken from waiting
 	left      int                     // number of peers that were found and never asked
 	failures  []failure
 	entries   []report.Hit    // results inside directories

@@ -13,11 +13,13 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	mh "github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/limit"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/node/retry"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/providers"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -76,6 +78,8 @@ type codeSearch struct {
 
 	mu       sync.Mutex // guards the fields below
 	seen     map[peer.ID]bool
+	untested int                 // number of new providers so far; see untestedMax
+	unasked  int                 // number of providers that had no turn in the last search
 	proved   limit.Counter[bool] // number of peers to which the code was proved, with its number and with a token
 	refused  error               // the most informative refusal so far
 	dialErrs map[peer.ID]error   // the result of the last dial to each peer
@@ -181,6 +185,9 @@ func (f *codeSearch) notFoundError(absent node.Absent) error {
 		}
 	}
 	err := report.NotFound("no device has an offer with the number "+f.code.Number, absent, unanswered)
+	if f.unasked > 0 {
+		err = providers.NotFound(absent, unanswered, f.unasked)
+	}
 	if errors.Is(err, report.ErrUnasked) {
 		err = fmt.Errorf("the offer with the number %s: %w", f.code.Number, err)
 	}
@@ -232,7 +239,7 @@ func (f *codeSearch) searchDHTs(ctx context.Context) {
 			f.searchDHTsExceptIPFS(ctx, numberAfter)
 		}
 		if n.WaitDHT(ctx) {
-			f.startAskingPeers(ctx, n.FindProviders(ctx, f.code.Key()), false)
+			f.askProviders(ctx, ctx, n.FindProviders)
 		}
 	}
 }
@@ -242,7 +249,9 @@ func (f *codeSearch) searchDHTsExceptIPFS(ctx context.Context, wait time.Duratio
 	const closest = 20 // servers that store a record
 	bounded, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	f.startAskingPeers(ctx, f.desk.cfg.Node.FindProvidersWithin(bounded, f.code.Key(), closest, nil), false)
+	f.askProviders(ctx, bounded, func(ctx context.Context, key mh.Multihash) iter.Seq[peer.AddrInfo] {
+		return f.desk.cfg.Node.FindProvidersWithin(ctx, key, closest, nil)
+	})
 	<-bounded.Done()
 }
 

@@ -29,7 +29,8 @@ const (
 )
 
 // dialSlots limits the dials that run at a time. The limits are separate, because neighbors are found first, and peers that
-// never answer take longest. Both could use up a common limit. A lost peer needs no slot.
+// never answer take longest. Both could use up a common limit. A lost peer needs no slot, and a provider takes one only after it has
+// accepted a connection.
 type dialSlots struct{ lan, far, again chan struct{} }
 
 func newDialSlots() dialSlots {
@@ -39,27 +40,40 @@ func newDialSlots() dialSlots {
 // keepConnected dials c whenever the table says so, until the table gives it up or ctx ends.
 func (ss *SourceSet) keepConnected(ctx context.Context, c *candidate) {
 	for isFirst := true; ; isFirst = false {
-		leaveSlot, mayDial := ss.awaitDialSlot(ctx, c)
-		if !mayDial {
+		if err := ss.reachIfProvider(ctx, c, isFirst); err != nil {
+			ss.recordFailedDial(c, err)
+			if ss.forgetIfOneOfMany(c) {
+				return
+			}
+		} else if !ss.useAsSource(ctx, c, isFirst) {
 			return
 		}
-		r := ss.dialSource(ctx, c, isFirst)
-		leaveSlot()
 
-		if r != nil {
-			ss.monitorUntilDropped(ctx, r)
-		}
 		if !ss.awaitRedial(ctx, c) {
 			return
 		}
 	}
 }
 
+// useAsSource dials c, and returns when that has failed or the source is dropped. It returns false if c got no dial slot.
+func (ss *SourceSet) useAsSource(ctx context.Context, c *candidate, isFirst bool) (wasDialled bool) {
+	leaveSlot, mayDial := ss.awaitDialSlot(ctx, c)
+	if !mayDial {
+		return false
+	}
+	r := ss.dialSource(ctx, c, isFirst)
+	leaveSlot()
+
+	if r != nil {
+		ss.monitorUntilDropped(ctx, r)
+	}
+	return true
+}
+
 // awaitDialSlot returns false if c has become a spare, or ctx has ended.
 func (ss *SourceSet) awaitDialSlot(ctx context.Context, c *candidate) (leave func(), mayDial bool) {
 	ss.mu.Lock()
 	now := *c
-	head := time.Until(ss.search.othersFrom)
 	ss.mu.Unlock()
 
 	slots := ss.slots.far
@@ -70,8 +84,8 @@ func (ss *SourceSet) awaitDialSlot(ctx context.Context, c *candidate) (leave fun
 		slots = ss.slots.again
 	case now.origin == fromLAN:
 		slots = ss.slots.lan
-	case head > 0 && !node.IsLocal(ss.Table.AddrInfo(c.id)):
-		chans.Await(ctx, time.After(head))
+	default:
+		ss.awaitHeadStartOfLAN(ctx, c)
 	}
 
 	if chans.Send(ctx, slots, struct{}{}) != nil {
@@ -82,6 +96,16 @@ func (ss *SourceSet) awaitDialSlot(ctx context.Context, c *candidate) (leave fun
 		return nil, false
 	}
 	return func() { <-slots }, true
+}
+
+func (ss *SourceSet) awaitHeadStartOfLAN(ctx context.Context, c *candidate) {
+	ss.mu.Lock()
+	head := time.Until(ss.search.othersFrom)
+	ss.mu.Unlock()
+
+	if head > 0 && !node.IsLocal(ss.Table.AddrInfo(c.id)) {
+		chans.Await(ctx, time.After(head))
+	}
 }
 
 // awaitRedial returns true when c is to be dialled again. Otherwise the download no longer expects c.
@@ -139,14 +163,7 @@ func (ss *SourceSet) dialSource(ctx context.Context, c *candidate, isFirst bool)
 
 	r, err := ss.openSource(ctx, c)
 	if err != nil {
-		ss.options.Trail.Reached(ss.engine.node, c.id, "", err)
-		if errors.Is(err, node.ErrRelayDailyLimit) && ss.Table.Row(c.id).HasDelivered {
-			ss.Meter.NoteOncef("%s; the download can resume within 24 hours", node.ErrRelayDailyLimit)
-		}
-
-		ss.mu.Lock()
-		defer ss.mu.Unlock()
-		ss.recordLoss(c.id, err)
+		ss.recordFailedDial(c, err)
 		return nil
 	}
 
@@ -158,7 +175,19 @@ func (ss *SourceSet) dialSource(ctx context.Context, c *candidate, isFirst bool)
 	return r
 }
 
-func (ss *SourceSet) openSource(ctx context.Context, c *candidate) (*Remote, error) {
+func (ss *SourceSet) recordFailedDial(c *candidate, err error) {
+	ss.options.Trail.Reached(ss.engine.node, c.id, "", err)
+	if errors.Is(err, node.ErrRelayDailyLimit) && ss.Table.Row(c.id).HasDelivered {
+		ss.Meter.NoteOncef("%s; the download can resume within 24 hours", node.ErrRelayDailyLimit)
+	}
+
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	ss.recordLoss(c.id, err)
+}
+
+// reachCandidate connects to c, and tells the table whether c has accepted.
+func (ss *SourceSet) reachCandidate(ctx context.Context, c *candidate) error {
 	err := ss.connectCandidate(ctx, c)
 	for errors.Is(err, context.Canceled) && ctx.Err() == nil && ss.engine.node.Connected(c.id) { // see startDialBeside
 		err = ss.connectCandidate(ctx, c)
@@ -169,7 +198,11 @@ func (ss *SourceSet) openSource(ctx context.Context, c *candidate) (*Remote, err
 	if isConnected || (wasAccepted && !ss.isHearsay(c)) {       // without a handshake, any program may have accepted
 		ss.Table.RecordDial(ss.engine.node, c.id)
 	}
-	if err != nil {
+	return err
+}
+
+func (ss *SourceSet) openSource(ctx context.Context, c *candidate) (*Remote, error) {
+	if err := ss.reachCandidate(ctx, c); err != nil {
 		return nil, err
 	}
 

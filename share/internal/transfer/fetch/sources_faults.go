@@ -8,6 +8,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/providers"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -197,7 +198,8 @@ func (ss *SourceSet) exhaustedSourcesError(ctx context.Context, id content.ID) e
 	case ss.hasMirrorWithoutOutboard(id):
 		return report.Errorf("%s: %w", id, errOnlyMirrors)
 	case failure != nil:
-		return report.WithAbsent(report.Errorf("%s: %w: %w", id, report.ErrUnreachable, failure), ss.search.absent)
+		unreachable := report.Errorf("%s: %w: %w", id, report.ErrUnreachable, failure)
+		return report.WithAbsent(providers.WithUnasked(unreachable, ss.search.unasked), ss.search.absent)
 	}
 	return report.Errorf("%s: %w", id, ss.notFoundError())
 }

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// TriedMax is how many providers, and how many neighbors, one download dials. The limit is needed because
+	// TriedMax is how many named peers, and how many neighbors, one download dials. The limit is needed because
 	// any peer can announce itself.
 	TriedMax = 64
 	// askersMax is the maximum number of peers that a download dials only because they have asked this peer for
@@ -25,7 +25,8 @@ const (
 type origin int
 
 const (
-	fromClaim origin = iota // the caller or a DHT has named it
+	fromClaim origin = iota // the caller has named it
+	fromDHT
 	fromLAN
 	fromHint  // a source has reported it
 	fromAsker // it has asked this peer for the same content
@@ -35,7 +36,7 @@ const (
 )
 
 // peersMax has the number of peers of each origin that one download admits. Hints have further limits; see hintCounter.
-var peersMax = [originCount]int{TriedMax, TriedMax, 2 * hintsMax, askersMax, holdersMax, TriedMax}
+var peersMax = [originCount]int{TriedMax, providersMax, TriedMax, 2 * hintsMax, askersMax, holdersMax, TriedMax}
 
 // prospect is whether a download expects a peer to become a source.
 type prospect int
@@ -52,6 +53,7 @@ type candidate struct {
 	origin       origin
 	prospect     prospect
 	wasConnected bool
+	isKeptSilent bool // it counts for keptSilentMax
 
 	isPursued bool               // keepConnected is running
 	news      chan struct{}      // capacity 1; ends the pause before the next dial
@@ -108,6 +110,9 @@ func (ss *SourceSet) offerPeerLocked(ctx context.Context, p peer.AddrInfo, from 
 // admitPeer returns nil if p must not be dialled. The caller holds ss.mu.
 func (ss *SourceSet) admitPeer(p peer.AddrInfo, from origin) *candidate {
 	if ss.admitted[from] == peersMax[from] {
+		if from == fromDHT {
+			ss.search.unasked++
+		}
 		return nil
 	}
 	where := report.FoundNamed
@@ -172,17 +177,22 @@ func (ss *SourceSet) AddFallbackPeers(peers []peer.AddrInfo) {
 func (ss *SourceSet) keepAsSpare(c *candidate) (isKept bool) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	room := SourcesMax + len(ss.mirrors) // mirrors do not take the place of a peer
-	if c.origin == fromLAN {
-		room += neighborsMax
-	}
-	if len(ss.live) < room || c.origin == fromGuide || c.origin == fromSpares {
+	if ss.hasRoomFor(c) {
 		return false
 	}
 
 	ss.spares = append(ss.spares, peer.AddrInfo{ID: c.id})
 	ss.endPursuit(c)
 	return true
+}
+
+// The caller holds ss.mu.
+func (ss *SourceSet) hasRoomFor(c *candidate) bool {
+	room := SourcesMax + len(ss.mirrors) // mirrors do not take the place of a peer
+	if c.origin == fromLAN {
+		room += neighborsMax
+	}
+	return len(ss.live) < room || c.origin == fromGuide || c.origin == fromSpares
 }
 
 // dialSparePeers dials up to SourcesMax of the spare peers, and reports whether there were any. It is called when the current

@@ -14,6 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/providers"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -41,6 +42,8 @@ type searchState struct {
 	inDHT, onLAN map[content.ID]bool // the IDs for which a search was started
 	othersFrom   time.Time           // time from which peers outside the local network may be dialled
 	unidentified []peer.AddrInfo     // peers of which only an address is known, where none has answered
+	unasked      int                 // the most providers that had no turn in one search
+	silent       int                 // number of providers that are kept although their first dial has failed
 
 	wasRollCalled bool        // searchOnceMore has started a search
 	absent        node.Absent // result of its last roll call
@@ -129,11 +132,13 @@ func (ss *SourceSet) SearchDHT(ctx context.Context, id content.ID) {
 	_, limited := SearchDeadline(ctx) // then searchOnceMore repeats it
 	ss.startSearch(func(done func()) {
 		for attempt := range retry.Attempts(ctx, retry.Plan{Min: SearchAgain, Max: researchInterval}) {
-			asked, named := ss.findAndDialProviders(ctx, id)
+			asked, result := ss.findAndDialProviders(ctx, id)
+			named := result.Asked > 0
 			if named || !asked || attempt.Number == 2 || limited {
 				done()
 			}
-			if !again || (named && !ss.awaitLossOfAllSources(ctx)) {
+			mayHaveMissed := result.Useful == 0 && result.Asked > keptSilentMax // the download dials only some of them again
+			if !again || (named && !mayHaveMissed && !ss.awaitLossOfAllSources(ctx)) {
 				return
 			}
 		}
@@ -158,7 +163,7 @@ func (ss *SourceSet) awaitLossOfAllSources(ctx context.Context) (isLost bool) {
 	}
 }
 
-func (ss *SourceSet) findAndDialProviders(ctx context.Context, id content.ID) (askedDHT, found bool) {
+func (ss *SourceSet) findAndDialProviders(ctx context.Context, id content.ID) (askedDHT bool, result providers.Result) {
 	limit := contentSearchMax
 	if ss.FetchedBytes() == 0 {
 		limit = fitToSearchDeadline(ctx, limit, LANSearchMax)
@@ -166,14 +171,20 @@ func (ss *SourceSet) findAndDialProviders(ctx context.Context, id content.ID) (a
 	search, cancel := patience.WithTimeout(ctx, limit)
 	defer cancel()
 	if !ss.engine.node.WaitDHT(search) {
-		return false, false
+		return false, result
 	}
-	for p := range ss.engine.node.FindProviders(search, id.Multihash()) {
-		found = true
+
+	n := ss.engine.node
+	result = providers.Ask(search, providers.Search{Node: n, Find: n.FindProviders, Key: id.Multihash(), Ask: func(p peer.AddrInfo) bool {
 		ss.options.Trail.Found(p, report.FoundDHT)
-		ss.TryPeer(ctx, p) // dials may outlast the search, so they use ctx
-	}
-	return true, found
+		ss.offerPeer(ctx, p, fromDHT) // dials may outlast the search, so they use ctx
+		return ss.awaitAttempt(search, p.ID)
+	}})
+
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	ss.search.unasked = max(ss.search.unasked, result.Unasked)
+	return true, result
 }
 
 // searchOnceMore is the last resort of a download to which no peer has sent anything. The first call starts a roll call,
@@ -231,6 +242,10 @@ func (ss *SourceSet) dialAllCandidates(ctx context.Context) {
 
 // notFoundError returns the error for an ID that no source has. The caller holds ss.mu.
 func (ss *SourceSet) notFoundError() error {
+	if ss.search.unasked > 0 {
+		return providers.NotFound(ss.search.absent, nil, ss.search.unasked)
+	}
+
 	n := ss.engine.node
 	asked := len(ss.candidates)
 	servers := n.DHTPeers() + n.IPFSPeers()

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// AskParallel is how many of the peers found in the DHTs are asked at the same time.
+	// AskParallel is how many peers a search by words, or of named peers, asks at the same time.
 	AskParallel = 16
 	// AskMax is the timeout for connecting to a peer and reading its answer.
 	AskMax = 4 * time.Second
