@@ -119,7 +119,12 @@ func (s *Server) explainNoHits(ctx context.Context, typed string, err error) *fa
 	if e.Code != fault.NotFound || len(e.Similar) > 0 {
 		return e
 	}
-	return s.addLANHint(err, e.WithHint("check the spelling, or try fewer words"))
+
+	e = e.WithHint("check the spelling, or try fewer words")
+	if errors.Is(err, report.ErrOnlyLocal) {
+		e = e.AddHint(fault.OtherNetworksRemedy)
+	}
+	return s.addLANHint(err, e)
 }
 
 // Find searches for shares by words. During the search, it calls on(e) for each *Found, *Progress, *Note and

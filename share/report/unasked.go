@@ -81,11 +81,16 @@ func NotFound(where string, absent node.Absent, unanswered []error) error {
 func NotFoundBy(n *node.Node, r SearchReport, absent node.Absent, unanswered []error) error {
 	where := Searched(n, r)
 	err := NotFound(where, absent, unanswered)
-	isOnlyLocal := r.LAN && r.Asked == 0 && !hasSearchedFar(n, r) && !hasWayOut(n)
-	if !isOnlyLocal || errors.Is(err, ErrUnasked) {
+	isEntry := n.Role() == node.RoleHelper || n.IsInWideDHT() // other networks have joined this peer
+	if errors.Is(err, ErrUnasked) || hasWayOut(n) || (isEntry && hasSearchedFar(n, r)) {
 		return err
 	}
-	return WithBrief(fmt.Errorf("%s: %w", where, ErrOnlyLocal), plainWords(notOnLAN))
+
+	err = fmt.Errorf("%s: %w", where, ErrOnlyLocal)
+	if r.LAN && r.Asked == 0 {
+		return WithBrief(err, plainWords(notOnLAN))
+	}
+	return err
 }
 
 // WithAbsent adds to the error for an unreachable peer who else could not be asked, because that may be the cause.

@@ -132,7 +132,11 @@ func (s *Server) resolvePinTarget(ctx context.Context, req PinRequest) (toPin, e
 	found, err := s.cfg.Library.Find(ctx, what, share.FindOptions{NoGroups: true, Peers: s.cfg.Peers})
 	switch {
 	case err != nil && fault.Of(err).Kind == fault.KindNotFound: // the usual hint names flags that pin does not have
-		return toPin{}, fault.Of(err).WithHint("check the spelling, or download it with p2pshare get and pin that file")
+		e := fault.Of(err).WithHint("check the spelling, or download it with p2pshare get and pin that file")
+		if errors.Is(err, report.ErrOnlyLocal) {
+			e = e.AddHint(fault.OtherNetworksRemedy)
+		}
+		return toPin{}, e
 	case err != nil:
 		return toPin{}, err
 	case len(found) > 1:

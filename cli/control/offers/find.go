@@ -75,12 +75,18 @@ func (s *Server) Search(ctx context.Context, code share.Code, note func(string),
 		return doubtCode(err, e, s.cfg.SearchesDHT()).OfKind(fault.KindNoSender)
 	case errors.Is(err, share.ErrNotFound):
 		e := fault.Of(err).WithHint(checkCodeHint).WithBriefHint(briefCheckCodeHint)
-		if !s.cfg.SearchesDHT() {
+		if !s.cfg.SearchesDHT() || s.hasNoWayOut() { // neighbors form a DHT too
 			e = e.AddHint("on another network both need --bootstrap or --internet")
 		}
 		return s.cfg.AddLANHint(err, e).OfKind(fault.KindNoSender)
 	}
 	return err
+}
+
+// hasNoWayOut reports whether nothing is configured that finds a code beyond the local network.
+func (s *Server) hasNoWayOut() bool {
+	n := s.cfg.Node
+	return n.BootstrapPeers() == 0 && !n.HasIPFS() && !n.HasMainline() && n.Role() != node.RoleHelper
 }
 
 // doubtCode puts checkCodeHint before the hints about silent networks if another DHT has answered without a sender. e is the
