@@ -79,7 +79,7 @@ func (r *DHT) FindProvidersWithin(ctx context.Context, key mh.Multihash, closest
 // newLookups returns a lookup for each of the two DHTs. The caller sets their limits.
 func (r *DHT) newLookups(key mh.Multihash) []*Lookup {
 	return []*Lookup{
-		{DHT: r.Dual.WAN, Protocol: protocolWAN, Accept: publicAddrs, Key: key},
+		{DHT: r.Dual.WAN, Protocol: protocolWAN, Accept: publicAddrs, filterProvider: r.filterWideAddrs, Key: key},
 		{DHT: r.Dual.LAN, Protocol: protocolLAN, Accept: netaddr.PreferNonLoopback, Key: key},
 	}
 }
@@ -106,6 +106,8 @@ type Lookup struct {
 
 	sent       func() bool
 	isThorough bool // see askServerThoroughly
+	// filterProvider returns the addresses of a provider that may be dialled; nil: all.
+	filterProvider func([]ma.Multiaddr) []ma.Multiaddr
 
 	mu     sync.Mutex // guards the fields below
 	state  map[peer.ID]peerState
@@ -129,7 +131,7 @@ func (l *Lookup) Run(ctx context.Context, found func(peer.AddrInfo)) {
 	l.resetAndSeedServers()
 
 	own, _ := l.DHT.ProviderStore().GetProviders(ctx, l.Key)
-	for _, p := range newAnswer(pb.PeerInfosToPBPeers(l.DHT.Host().Network(), own), nil).providers {
+	for _, p := range l.newAnswer(pb.PeerInfosToPBPeers(l.DHT.Host().Network(), own), nil).providers {
 		found(p)
 	}
 
@@ -317,7 +319,7 @@ func (l *Lookup) askServerThoroughly(ctx context.Context, p peer.ID) (answer, er
 
 	for _, q := range a.providers {
 		if q.ID != l.DHT.PeerID() && !l.isConnected(q.ID) {
-			l.DHT.Host().Peerstore().AddAddrs(q.ID, l.Accept(q.Addrs), peerstore.TempAddrTTL)
+			l.DHT.Host().Peerstore().AddAddrs(q.ID, q.Addrs, peerstore.TempAddrTTL)
 		}
 	}
 	return a, err
@@ -331,7 +333,7 @@ type answer struct {
 }
 
 // newAnswer puts the connected providers first. A record outlives its provider by up to two days, so most others may have left.
-func newAnswer(providers, closer []*pb.Message_Peer) answer {
+func (l *Lookup) newAnswer(providers, closer []*pb.Message_Peer) answer {
 	var connected, others []*pb.Message_Peer
 	for _, p := range providers {
 		if p.GetConnection() == pb.Message_CONNECTED {
@@ -342,6 +344,11 @@ func newAnswer(providers, closer []*pb.Message_Peer) answer {
 	}
 
 	all := addrInfos(slices.Concat(connected, others))
+	if l.filterProvider != nil {
+		for i := range all {
+			all[i].Addrs = l.filterProvider(all[i].Addrs)
+		}
+	}
 	return answer{providers: all, connected: slices.Clone(all[:len(connected)]), closer: addrInfos(closer)}
 }
 
@@ -387,7 +394,7 @@ func (l *Lookup) getProvidersAndStoreRecord(ctx context.Context, p peer.ID, wait
 		l.mu.Unlock()
 	}
 
-	return newAnswer(m.GetProviderPeers(), m.GetCloserPeers()), nil
+	return l.newAnswer(m.GetProviderPeers(), m.GetCloserPeers()), nil
 }
 
 func writeKadMessage(w io.Writer, m *pb.Message) error {
