@@ -75,34 +75,44 @@ func rowDeparted(x *trial) {
 	x.rounds = 1
 }
 
-// announceAndDepart starts one peer after the other. Each announces the popular file, and ends. It fails unless the DHT then has
-// all their records.
+// announceAndDepart starts one peer after the other. Each announces the popular file, and ends. Servers do not confirm a record,
+// and a peer that ends at once may lose it. So further peers follow until the DHT names enough.
 func announceAndDepart(ctx context.Context, task crowdTask, cfg node.Config) error {
 	keys := []mh.Multihash{share.Name(popularName).Key(), content.Root([]byte(popularText)).Multihash()}
 	cfg.Role = node.RoleVisitor // the others must not wait for it as a DHT server
-	for range task.Peers {
-		if err := withNode(ctx, cfg, func(n *node.Node) error { return provideUntilStored(ctx, n, keys) }); err != nil {
+
+	for started, missing := 0, task.Peers; missing > 0; {
+		started += missing
+		if started > 2*task.Peers {
+			return fmt.Errorf("the DHT lacks %d of %d providers", missing, task.Peers)
+		}
+		for range missing {
+			if err := withNode(ctx, cfg, func(n *node.Node) error { return provideKeys(ctx, n, keys) }); err != nil {
+				return err
+			}
+		}
+
+		err := withNode(ctx, cfg, func(n *node.Node) error {
+			missing = task.Peers - min(countProviders(ctx, n, keys[0]), countProviders(ctx, n, keys[1]))
+			return nil
+		})
+		if err != nil {
 			return err
 		}
 	}
-
-	return withNode(ctx, cfg, func(n *node.Node) error {
-		for _, key := range keys {
-			found := 0
-			for range n.FindProviders(ctx, key) {
-				found++
-			}
-			if found != task.Peers {
-				return fmt.Errorf("the DHT names %d of %d providers", found, task.Peers)
-			}
-		}
-		return nil
-	})
+	return nil
 }
 
-// withNode calls use with a new node that has entered the DHT.
+func countProviders(ctx context.Context, n *node.Node, key mh.Multihash) (count int) {
+	for range n.FindProviders(ctx, key) {
+		count++
+	}
+	return count
+}
+
+// withNode calls use with a new node that has entered the wide DHT.
 func withNode(ctx context.Context, cfg node.Config, use func(*node.Node) error) error {
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	n, err := node.New(ctx, cfg)
 	if err != nil {
@@ -111,18 +121,18 @@ func withNode(ctx context.Context, cfg node.Config, use func(*node.Node) error) 
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(ctx) }()
 
-	err = errors.New("a peer has not entered the DHT")
-	if n.WaitDHT(ctx) {
-		err = use(n)
+	for ctx.Err() == nil && !n.IsInWideDHT() { // WaitDHT is content with the local one
+		lab.Pause(ctx, 5*time.Millisecond)
 	}
+	err = use(n)
 	cancel()
 	return errors.Join(err, <-ended, n.Close())
 }
 
-func provideUntilStored(ctx context.Context, n *node.Node, keys []mh.Multihash) error {
+func provideKeys(ctx context.Context, n *node.Node, keys []mh.Multihash) error {
 	for _, key := range keys {
-		if _, err := n.Provide(ctx, key, node.ReachAll); err != nil {
-			return err
+		if sent, err := n.Provide(ctx, key, node.ReachAll); sent == 0 {
+			return errors.Join(errors.New("a record has reached no DHT"), err)
 		}
 	}
 

@@ -26,10 +26,10 @@ type popularName struct {
 
 const handbookText = "the handbook"
 
-func newPopularName(t *testing.T, providers int, areConnected bool, moreKeys ...mh.Multihash) *popularName {
+func newPopularName(t *testing.T, providers int, areConnected bool) *popularName {
 	server, _ := librarytest.Start(t, node.Config{Role: node.RoleHelper})
 	w := &popularName{t: t, server: server.AddrInfo(), id: content.Root([]byte(handbookText))}
-	keys := append(moreKeys, names.Name("handbook").Key(), w.id.Multihash(), names.WordKey("handbook"))
+	keys := []mh.Multihash{names.Name("handbook").Key(), w.id.Multihash(), names.WordKey("handbook")}
 	peertest.AnnounceSilentProviders(t, w.server, providers, areConnected, keys...)
 	return w
 }
@@ -111,10 +111,10 @@ func TestFloodOfConnectedProvidersThatAreSilentIsBounded(t *testing.T) {
 
 // A device that no longer shares a name stays a provider until its record expires.
 func TestProvidersThatNoLongerHaveANameUseUpNoLimit(t *testing.T) {
-	testset.Simulation(t, "runs a hundred nodes")
+	testset.Simulation(t, "runs 150 nodes")
 	peertest.SimulateLAN(t, func(t *testing.T) {
 		w := newPopularName(t, 0, false)
-		for range 100 {
+		for range 150 {
 			p, _ := w.join(node.RoleVisitor)
 			if sent, err := p.Provide(t.Context(), names.Name("handbook").Key(), node.ReachAll); sent == 0 {
 				t.Fatalf("Provide reaches no DHT: %v", err)
@@ -122,10 +122,31 @@ func TestProvidersThatNoLongerHaveANameUseUpNoLimit(t *testing.T) {
 		}
 
 		w.share(handbookText)
-		for range 10 {
+		for range 15 {
 			if _, _, err := w.get("handbook"); err != nil {
 				t.Errorf("Get = %v, want the file", err)
 			}
+		}
+	})
+}
+
+func TestSenderOfACodeIsFoundAmongManyDeparted(t *testing.T) {
+	testset.Simulation(t, "runs hundreds of nodes")
+	peertest.SimulateLAN(t, func(t *testing.T) {
+		w := newPopularName(t, 0, false)
+		ann, _ := w.join(node.RolePeer)
+		offer, err := ann.Lib.Send(t.Context(), share.SendOptions{Text: "for bob"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		code := peertest.ParseCode(t, offer.Code)
+		peertest.AnnounceSilentProviders(t, w.server, 300, false, code.Key())
+
+		bob, _ := w.join(node.RoleVisitor)
+		began := time.Now()
+		got, err := bob.Lib.ReceiveCode(t.Context(), code, share.ReceiveOptions{SearchMax: time.Minute})
+		if took := time.Since(began); err != nil || got.Text != "for bob" || took > 2*time.Second {
+			t.Errorf("ReceiveCode = %q, %v after %s, want the text within 2 s", got.Text, err, took)
 		}
 	})
 }
