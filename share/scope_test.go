@@ -78,8 +78,10 @@ func TestScopeIsInferredWhereNobodyTells(t *testing.T) {
 		scope report.Scope
 		want  *report.Scope
 	}{
-		"all.txt": {want: &report.Scope{LANOnly: true}}, // a test has no other network
-		"to.txt":  {scope: report.Scope{To: friend.ID()}}, "quiet.txt": {scope: report.Scope{Unlisted: true}},
+		"all.txt":   {want: &report.Scope{}},
+		"near.txt":  {scope: report.Scope{LANOnly: true}, want: &report.Scope{LANOnly: true}},
+		"to.txt":    {scope: report.Scope{To: friend.ID()}},
+		"quiet.txt": {scope: report.Scope{Unlisted: true}},
 	} {
 		owner.write(t, name, []byte(name))
 		s := owner.add(t, filepath.Join(owner.dir, name), AddOptions{Scope: test.scope})
