@@ -121,7 +121,7 @@ func (a Asker) isServed(r catalog.Record) bool {
 	case report.StandingServed:
 		return r.Area.IsZero() || a.mayHaveAddress() || mayBePinned
 	case report.StandingNearby:
-		return (a.isLocal() && a.isIn(now, r.Area)) || mayBePinned
+		return (a.isLocal() && a.isIn(now, r.Area) && !a.isInLaterTunnel(now, r)) || mayBePinned
 	case report.StandingPaused, report.StandingStopped, report.StandingResting:
 		return mayBePinned
 	}
@@ -136,6 +136,14 @@ func (a Asker) mayUseForeignTunnel(now Situation, area report.Area) bool {
 	tunnels := a.tunnels()
 	isClear := func(addr netip.Addr) bool { return now.isClearOfTunnels(area, tunnels, addr) }
 	return len(tunnels) > 0 && !slices.ContainsFunc(a.addrs(), isClear)
+}
+
+// isInLaterTunnel reports whether the asker has an address of a tunnel that was not up when the user added a share.
+func (a Asker) isInLaterTunnel(now Situation, r catalog.Record) bool {
+	if !r.Own || !a.mayUseForeignTunnel(now, r.Area) {
+		return false
+	}
+	return slices.ContainsFunc(a.addrs(), func(addr netip.Addr) bool { return longestMatch(a.tunnels(), addr) >= 0 })
 }
 
 // mayHaveAddress reports whether the asker is near, or may have been given this peer's address by its user. A far peer that this
