@@ -55,7 +55,8 @@ func (s *Server) publicAddrsOfNearServers() (public []string) {
 			continue
 		}
 		hostPort := net.JoinHostPort(a[0].Value(), a[1].Value())
-		if via, _ := s.cfg.Node.ContentVia(relay); via == node.ViaLAN && !slices.Contains(s.cfg.Bootstrap, hostPort) {
+		dialed, isConnected := node.IPOf(s.cfg.Node.AddrOf(relay))
+		if isConnected && !node.IsPublic(dialed) && !slices.Contains(s.cfg.Bootstrap, hostPort) {
 			public = append(public, hostPort)
 		}
 	}

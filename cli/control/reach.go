@@ -15,6 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/finding"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -59,7 +60,8 @@ func (s *Server) listTunnels(sh share.Share) []string {
 	if !sh.Scope.LANOnly {
 		return nil
 	}
-	return s.formatSubnets(share.TunnelsOf(sh.Area))
+	hasStrangers := func(tunnel netip.Prefix) bool { return node.ViaIP(tunnel.Addr().Next()) != node.ViaLAN } // as with Tailscale
+	return s.formatSubnets(slices.DeleteFunc(share.TunnelsOf(sh.Area), hasStrangers))
 }
 
 // formatSubnets returns subnets for Added. It returns none if no other machine can call this peer.

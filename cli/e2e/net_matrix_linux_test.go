@@ -261,3 +261,20 @@ func TestCampusNeighborsAreNamedAsRefused(t *testing.T) {
 	bob.awaitScreen("p2pshare get open", "saved")
 	bob.typeLine(3, "p2pshare get notes")
 }
+
+func TestScreensAreTrueInAVPN(t *testing.T) {
+	t.Parallel()
+	n := networkLayouts()["VPN and port 4001"](newBackbone(t))
+	server, ann := newShellUser(t, n.server.netns), newShellUser(t, n.ann.netns, "P2PSHARE_BOOTSTRAP="+n.annJoins)
+	server.Serve(t, "bootstrap", "--listen", "4001")
+	ann.Serve(t, "daemon")
+
+	if screen := server.expect(0, "echo 1 >a; p2pshare add a", "through your bootstrap peer"); strings.Contains(screen, "only this network") {
+		t.Errorf("the server understates its reach:\n%s", screen)
+	}
+	ann.awaitScreen("p2pshare get a", "saved")
+	server.expect(0, "p2pshare doctor || true", "no device on the internet is connected")
+
+	newShellUser(t, n.bob.netns, "P2PSHARE_BOOTSTRAP="+n.bobJoins).Serve(t, "daemon")
+	ann.awaitScreen("p2pshare send a --background", "--bootstrap "+n.bobJoins)
+}

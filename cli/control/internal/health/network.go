@@ -224,7 +224,11 @@ func (p *Peer) describeBootstrapRole() api.Finding {
 
 // examineBootstrapPort replaces examineNAT for a bootstrap peer, which assumes that it can be reached instead of testing that.
 func (p *Peer) examineBootstrapPort() api.Finding {
-	if slices.ContainsFunc(p.Node.Conns(), func(c node.Conn) bool { return c.Inbound && c.Via == node.ViaDirect }) {
+	isFromInternet := func(c node.Conn) bool {
+		ip, _ := node.IPOf(c.Addr)
+		return c.Inbound && c.Via == node.ViaDirect && node.IsPublic(ip)
+	}
+	if slices.ContainsFunc(p.Node.Conns(), isFromInternet) {
 		return finding.BootstrapReached.Report(nil)
 	}
 	return finding.BootstrapNotReached.Report(share.Values{"listen_ports": p.listenPorts()})
