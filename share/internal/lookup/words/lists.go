@@ -180,11 +180,14 @@ func (in *Interpreter) NoteStart() {
 	}
 }
 
-// awaitNeighbors returns the peers on the local network as soon as they are known.
-func (in *Interpreter) awaitNeighbors(ctx context.Context) (peers []peer.AddrInfo) {
+// listenForNeighbors returns a channel that is closed as soon as the peers on the local network are known.
+func (in *Interpreter) listenForNeighbors() <-chan struct{} {
+	heard := make(chan struct{})
 	if in.Node.LANStatus().Err != nil {
-		return nil
+		close(heard)
+		return heard
 	}
+
 	in.listening.mu.Lock()
 	since := in.listening.since
 	in.listening.mu.Unlock()
@@ -192,9 +195,13 @@ func (in *Interpreter) awaitNeighbors(ctx context.Context) (peers []peer.AddrInf
 		in.Node.Greet()
 		since = time.Now()
 	}
-	heard := make(chan struct{})
 	patience.AfterFunc(listenTime-time.Since(since), func() { close(heard) })
-	if chans.Await(ctx, heard) != nil {
+	return heard
+}
+
+// awaitNeighbors returns the peers on the local network as soon as they are known.
+func (in *Interpreter) awaitNeighbors(ctx context.Context) (peers []peer.AddrInfo) {
+	if in.Node.LANStatus().Err != nil || chans.Await(ctx, in.listenForNeighbors()) != nil {
 		return nil
 	}
 	for _, n := range in.Node.Neighbors() {

@@ -6,11 +6,8 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/share/internal/lookup/resolve"
-	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -29,16 +26,13 @@ func (q *inquiry) interpretOwner(ctx context.Context, m report.Meaning) (report.
 	parts := strings.Split(path.Join(string(m.What.Petname), string(m.What.Name), string(m.Inside)), "/")
 	device, used, err := q.cutDevice(parts)
 	if errors.Is(err, report.ErrNotFound) || device == q.Node.ID() { // a neighbor may have the same name as this device
-		var calling sync.WaitGroup
-		calling.Go(func() { q.CallDevice(ctx, parts[0], q.options.Peers) })
-		q.awaitNeighbors(ctx)
-		calling.Wait()
+		folder, folderErr := q.lookForDeviceAndFolder(ctx, parts)
 		device, used, err = q.cutDevice(parts)
+		if errors.Is(err, report.ErrNotFound) {
+			return folder, folderErr
+		}
 	}
-	switch {
-	case errors.Is(err, report.ErrNotFound):
-		return q.interpretFolder(ctx, parts)
-	case err != nil:
+	if err != nil {
 		return report.Meaning{}, err
 	}
 	onDevice := report.Meaning{What: names.What{Name: names.Name(parts[used]), Publisher: device}, Inside: names.Path(path.Join(parts[used+1:]...))}
@@ -84,26 +78,4 @@ func (q *inquiry) interpretOnDevice(ctx context.Context, m report.Meaning, alias
 		return report.Meaning{}, &report.DoubtError{Meaning: m, Device: alias}
 	}
 	return m, nil
-}
-
-// interpretFolder decides about FOLDER/PATH, where FOLDER is a name or a short ID.
-func (q *inquiry) interpretFolder(ctx context.Context, parts []string) (report.Meaning, error) {
-	folder, err := names.ParseWhat(parts[0])
-	if err != nil {
-		return report.Meaning{}, err
-	}
-	m, err := q.interpretName(ctx, report.Meaning{What: folder, Inside: names.Path(path.Join(parts[1:]...))})
-	if err != nil || m.Doubt != "" || q.hasOwnName(parts[0]) {
-		return m, err
-	}
-
-	table := claims.TableOf(ctx)
-	_, err = q.Resolver.FindAndRecord(ctx, table, folder, resolve.FindOptions{Peers: q.options.Peers, Any: true})
-	if table != nil && len(table.ListClaimers(claims.Lost)) > 0 {
-		return m, nil // the download waits for that device
-	}
-	if errors.Is(err, report.ErrNotFound) || errors.Is(err, report.ErrUnreachable) {
-		return report.Meaning{}, &report.UnknownOwnerError{First: parts[0], Rest: parts[1], Search: err}
-	}
-	return m, nil // the caller's own search reports other errors
 }

@@ -7,7 +7,7 @@
 //  1. For a command that takes local files, an existing path.                        parse.go
 //  2. A code, a key or a recovery phrase. These are never searched for.              parse.go, secret.go
 //  3. An ID or a link, which a path may follow. Other web addresses are refused.     parse.go, link.go, web.go
-//  4. FIRST/…, where FIRST is a contact, else a device, else a shared directory.     owner.go, devices.go
+//  4. FIRST/…, where FIRST is a contact, else a device, else a shared directory.     owner.go, devices.go, folder.go
 //  5. A name.
 //  6. A short ID, as lists print it, if nothing has that very name.                  shortid.go
 //

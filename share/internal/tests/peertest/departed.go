@@ -16,9 +16,8 @@ import (
 // server if stay is true, and leave otherwise. It only works within SimulateLAN.
 func AnnounceSilentProviders(t *testing.T, server peer.AddrInfo, count int, stay bool, keys ...mh.Multihash) {
 	t.Helper()
-	l, _ := lans.Load(t)
 	c := node.Config{
-		Machine:     l.(*lan).addMachine(),
+		Machine:     AddMachine(t),
 		Role:        node.RoleVisitor,
 		Listen:      []ma.Multiaddr{},
 		Announce:    []ma.Multiaddr{ma.StringCast("/ip4/192.168.1.250/tcp/4001")},

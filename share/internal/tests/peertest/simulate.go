@@ -72,17 +72,22 @@ func IsOnSimulatedLAN(t *testing.T) bool {
 	return ok
 }
 
-func (l *lan) addMachine() *wires.Machine {
+// AddMachine returns a new machine on the network of SimulateLAN, for node.Config.Machine.
+func AddMachine(t *testing.T) *wires.Machine {
+	stored, _ := lans.Load(t)
+	l := stored.(*lan)
 	m := l.internet.AddMachine()
 	m.Plug(l.network, byte(1+l.machines.Add(1))) // the router has the first address
 	return m
 }
 
 // NewNode is node.New for a test. Within Simulate, the node joins the simulated network, and has no DHT. Within SimulateLAN, it gets a
-// new machine.
+// new machine, unless it has one.
 func NewNode(ctx context.Context, t *testing.T, c node.Config) (*node.Node, error) {
-	if l, ok := lans.Load(t); ok {
-		c.Machine = l.(*lan).addMachine()
+	if IsOnSimulatedLAN(t) {
+		if c.Machine == nil {
+			c.Machine = AddMachine(t)
+		}
 		c.Listen = nil
 	}
 	if net, ok := networks.Load(t); ok {
