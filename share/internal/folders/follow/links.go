@@ -304,7 +304,7 @@ func (u *Update) makeLink(l *symlinks.Accepted) error {
 	if symlinks.CheckTarget(u.Root, l) != nil {
 		return nil // the user has deleted the target, so the link counts as missing as well
 	}
-	u.MarkChanged(dir)
+	u.MarkNewLink(dir)
 	if target, isLink := symlinks.Read(u.Root, l.Path); isLink && u.isOwnLink(l.Path, target) {
 		return symlinks.Replace(u.Root, l)
 	}

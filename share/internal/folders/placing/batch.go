@@ -58,8 +58,7 @@ type Batch struct {
 
 	ownDirs int // highest number in the names of the directories for the user's files, as in "yours (2)"
 	disk    *disk.TreeSync
-	from    disk.OpenDir    // of the file that is being placed; it stays open within a series of calls of PlaceStaged
-	changed map[string]bool // directories whose entries have changed since the last call of SyncDirs
+	from    disk.OpenDir // of the file that is being placed; it stays open within a series of calls of PlaceStaged
 
 	inherited inheritance // holds until the next call of SyncDirs
 }
@@ -95,17 +94,13 @@ type Source struct {
 	lastIntact bool                 // it is kept only because its successor may be damaged
 }
 
-// changedMax is the number of changed directories from which it is faster to sync the whole file system.
-const changedMax = 16
-
 // Open must be called before the first change. After success, the caller must call Close.
 func (b *Batch) Open() (err error) {
 	b.Leaving = map[string]*Source{}
-	b.changed = map[string]bool{}
 	if b.Old.Old == nil {
 		b.Old.Old = map[string]time.Time{}
 	}
-	b.disk, err = disk.OpenTreeSync(b.Root, changedMax)
+	b.disk, err = disk.OpenTreeSync(b.Root, 0)
 	return err
 }
 
@@ -115,31 +110,16 @@ func (b *Batch) Close() {
 }
 
 // MarkChanged records that the caller has created, renamed or removed an entry of dir.
-func (b *Batch) MarkChanged(dir string) { b.changed[dir] = true }
+func (b *Batch) MarkChanged(dir string) { b.disk.MarkChanged(dir) }
+
+// MarkNewLink records that the caller has created a symbolic link in dir.
+func (b *Batch) MarkNewLink(dir string) { b.disk.MarkNewLink(dir) }
 
 // SyncDirs waits until all changes of directories are on the disk.
 func (b *Batch) SyncDirs() error {
 	b.from.Close()
 	b.inherited = inheritance{}
-
-	if len(b.changed) >= changedMax {
-		if err := b.disk.Sync(); err != nil {
-			return err
-		}
-		clear(b.changed)
-	}
-	for dir := range b.changed {
-		if err := disk.SyncRoot(b.Root, dir); err != nil && !b.hasDirLeft(dir, err) {
-			return err
-		}
-	}
-	clear(b.changed)
-	return nil
-}
-
-// hasDirLeft reports whether a directory can't be opened because the user has removed it, or has put a file or a link in its path.
-func (b *Batch) hasDirLeft(dir string, err error) bool {
-	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) || saving.CheckParentLinks(b.Root, dir+"/") != nil
+	return b.disk.Sync()
 }
 
 // CollectProblem adds an error to the problems, so that the update continues with the other files. An error

@@ -25,7 +25,7 @@ func (b *Batch) Discard(s *Source, confirm func() error) error {
 	if err := disk.Rename(b.Root, s.Path, discardedPath); err != nil {
 		return err
 	}
-	b.changed[path.Dir(s.Path)] = true
+	b.MarkChanged(path.Dir(s.Path))
 	refusal := confirm()
 	if info, err := disk.LstatIn(b.Root, discardedPath); err != nil || !isSameFileAndMtime(disk.IdentityOf(info), s.Found) || b.HasWriter(discardedPath) {
 		refusal = ErrBusy

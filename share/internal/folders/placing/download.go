@@ -459,14 +459,8 @@ func (s *staging) handOverIf(isDue func() bool) error {
 
 // syncGroup waits until the files and their names are on the disk.
 func (s *staging) syncGroup(group []Staged) error {
-	synced := map[*builtDir]bool{}
 	for _, f := range group {
-		if dir := f.Target.dir; dir != nil && !synced[dir] && s.synced.NeedsEachFile() {
-			synced[dir] = true
-			if err := disk.SyncRoot(s.root, dir.name); err != nil {
-				return err
-			}
-		}
+		s.synced.MarkChanged(path.Dir(stagedName(f.Target)))
 	}
 	return s.synced.Sync()
 }

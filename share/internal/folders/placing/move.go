@@ -64,8 +64,8 @@ func (b *Batch) placeFile(ctx context.Context, from string, t *Target, outboard 
 	if present != nil {
 		b.redateIfRepaired(present, t)
 	}
-	b.changed[path.Dir(from)] = true
-	b.changed[path.Dir(t.Local)] = true
+	b.MarkChanged(path.Dir(from))
+	b.MarkChanged(path.Dir(t.Local))
 	info, err := disk.LstatIn(b.Root, t.Local)
 	if err != nil {
 		return err
@@ -298,7 +298,7 @@ func (b *Batch) MoveToOld(local string, own bool) (at string, err error) {
 	if err := disk.Rename(b.Root, local, at); err != nil { // not a hard link, which would follow later edits of the file
 		return "", disk.NoSpace(err)
 	}
-	b.changed[path.Dir(local)] = true
+	b.MarkChanged(path.Dir(local))
 	return at, nil
 }
 
@@ -316,7 +316,7 @@ func (b *Batch) MoveIgnoredToOld(local string) error {
 		return disk.NoSpace(err)
 	}
 	b.Old.Old[dir] = oldVersionTimestamp(b.Old, b.Now)
-	b.changed[path.Dir(local)] = true
+	b.MarkChanged(path.Dir(local))
 	return disk.NoSpace(disk.Rename(b.Root, local, at))
 }
 
@@ -334,7 +334,7 @@ func (b *Batch) MakeDir(dir string) error {
 	if err := b.MakeDir(path.Dir(dir)); err != nil {
 		return err
 	}
-	b.changed[path.Dir(dir)] = true
+	b.MarkChanged(dir)
 	if err := disk.Mkdir(b.Root, dir, b.chooseDirMode(dir)); !errors.Is(err, fs.ErrExist) {
 		return disk.NoSpace(err)
 	}

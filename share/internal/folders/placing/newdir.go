@@ -173,9 +173,9 @@ func (b *Batch) PlaceDir(d StagedDir, mode fs.FileMode, to []*Target, placed fun
 	if err := d.Files[0].seeding.MoveSubdir(ids, path.Base(d.Path()), filepath.Join(b.Root.Name(), d.Local()), rename); err != nil {
 		return err
 	}
-	b.changed[stagingPath] = true
-	b.changed[path.Dir(d.Local())] = true
-	b.changed[d.Local()] = true
+	b.MarkChanged(stagingPath)
+	b.MarkChanged(path.Dir(d.Local()))
+	b.MarkChanged(d.Local())
 
 	placed(info)
 	for i, t := range to {

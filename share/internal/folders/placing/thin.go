@@ -42,7 +42,7 @@ func (b *Batch) makeOldPlace(local string, own bool) (at string, err error) {
 
 func (b *Batch) makeOldDirs(dir, local string) (at string, err error) {
 	at = oldPath(dir, local)
-	b.changed[path.Dir(at)] = true
+	b.MarkChanged(path.Dir(at))
 	return at, disk.MkdirAll(b.Root, path.Dir(at), 0o700)
 }
 

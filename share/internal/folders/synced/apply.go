@@ -415,7 +415,7 @@ func (u *update) createDir(ctx context.Context, p names.Path, local string, v in
 	if err := disk.Mkdir(u.Root, local, modes.OfVersion(v)); err != nil {
 		return err
 	}
-	u.MarkChanged(path.Dir(local))
+	u.MarkChanged(local)
 	info, err := u.Root.Lstat(local)
 	if err != nil {
 		return err

@@ -3,6 +3,7 @@ package inuse
 import (
 	"cmp"
 	"os"
+	"path"
 	"runtime"
 	"time"
 
@@ -33,12 +34,18 @@ func FsyncFiles(root *os.Root, locals []string) {
 	}
 	defer flush.Close()
 	defer flush.Sync()
-	if !flush.NeedsEachFile() {
-		return
-	}
+
+	needsEach := map[string]bool{} // by directory
 	for _, local := range locals {
+		dir := path.Dir(local)
+		if _, isKnown := needsEach[dir]; !isKnown {
+			needsEach[dir] = flush.NeedsEachFileIn(dir)
+		}
+		if !needsEach[dir] {
+			continue
+		}
 		if file, _, err := OpenFile(root, local); err == nil {
-			flush.Written(file)
+			flush.Found(file)
 			file.Close()
 		}
 	}

@@ -1,11 +1,11 @@
 package saving
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
-	"math"
 	"os"
 	"path/filepath"
 
@@ -43,12 +43,13 @@ func (t *Tree) run(ctx context.Context) error {
 		return InTheWay(fmt.Sprintf("%s is %s, but a folder is needed there", names.Escape(t.Target), disk.DescribeMode(info.Mode())))
 	}
 	t.inPlace = true
+	isNew := err != nil
 	root, err := t.openOrCreateTargetDir()
 	if err != nil {
 		return err
 	}
 	defer root.Close()
-	if err := t.setRootAndOpenSync(root, math.MaxInt64); err != nil { // MaxInt64 as the number of files makes TreeSync sync the whole file system, including new directory entries
+	if err := t.setRootAndOpenSync(root, 0); err != nil {
 		return err
 	}
 	defer t.disk.Close()
@@ -66,7 +67,13 @@ func (t *Tree) run(ctx context.Context) error {
 		return err
 	}
 	t.job.Meter.Phase(report.PhaseWriting)
-	return Explain(t.Target, t.disk.Sync()) // also sync existing files, because the program that wrote them may not have done so
+	if isNew {
+		if err := disk.SyncRoot(t.parent, "."); err != nil {
+			return Explain(t.Target, err)
+		}
+	}
+	t.aside.markChanged(t.disk)
+	return Explain(t.Target, t.disk.Sync())
 }
 
 // buildUnderTempName creates the directory under a temporary name beside the target, and renames it when it is
@@ -153,7 +160,7 @@ func (t *Tree) fillAndRenameTempDir(ctx context.Context, temp string, lock *os.F
 	if err := t.job.Seeding.MoveDir(filepath.Join(t.parent.Name(), t.base), rename); err != nil {
 		return err
 	}
-	return disk.SyncRoot(t.parent, ".")
+	return cmp.Or(disk.SyncRoot(t.parent, "."), disk.SyncRoot(t.parent, t.base)) // its name and its mode
 }
 
 // hasData reports whether any file in root has data, or may have data that can't be read.

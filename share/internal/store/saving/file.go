@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"syscall"
 	"time"
 
@@ -148,10 +149,8 @@ func (s *File) adoptTargetIfEqual(ctx context.Context, info fs.FileInfo) (bool, 
 		return false, err
 	}
 
-	if s.tree == nil { // sync a single file now, because the sender may delete its copy soon
-		if err := disk.SyncOpen(f); err != nil {
-			return false, err
-		}
+	if err := s.syncFound(f); err != nil {
+		return false, err
 	}
 
 	s.Already = true
@@ -162,6 +161,15 @@ func (s *File) adoptTargetIfEqual(ctx context.Context, info fs.FileInfo) (bool, 
 		s.serveSaved()
 	}
 	return true, nil
+}
+
+// syncFound syncs a target that was complete already, because the program that wrote it may not have done so.
+func (s *File) syncFound(f *os.File) error {
+	if s.tree == nil { // now, because the sender may delete its copy soon
+		return disk.SyncOpen(f)
+	}
+	s.tree.disk.MarkChanged(path.Dir(s.Name))
+	return s.tree.disk.Found(f)
 }
 
 // completePartialAndRename completes the partial file p and moves it to the target. After an error, p is kept for the
@@ -265,7 +273,10 @@ func (s *File) replaceIfAllowed(rename func() error) error {
 	var aside setAsideFiles
 	err = aside.replaceFile(s.Root, s.Name, info, rename)
 	s.SetAsideIn = aside.dir
-	return err
+	if err != nil {
+		return err
+	}
+	return aside.syncNames(s.Root)
 }
 
 // copyFromSeed copies a small file (one chunk group) from a seed directory (see Seeds) to p.

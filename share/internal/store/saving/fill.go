@@ -90,6 +90,9 @@ func (t *Tree) recordSavedFile(ctx context.Context, local string, f catalog.Hash
 	if t.store != nil {
 		return t.store.Saved(local, f)
 	}
+	if !existed {
+		t.disk.MarkChanged(path.Dir(local))
+	}
 	t.mu.Lock()
 	if !existed {
 		t.written++
@@ -146,7 +149,7 @@ const smallBatch = 64
 
 func newFiller(t *Tree, root *os.Root, secondPass bool) *filler {
 	f := &filler{
-		tree: t, secondPass: secondPass, root: root, made: dirMaker{root: root},
+		tree: t, secondPass: secondPass, root: root, made: dirMaker{root: root, tree: t},
 		small: fetch.NewSmallFetch(t.job.Sources), dirs: make([]disk.OpenDir, fetch.SmallWorkers()),
 		individual: make(chan struct{}, filesParallel),
 		checking:   make(chan struct{}, fetch.SmallWorkers()),

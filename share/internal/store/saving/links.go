@@ -145,6 +145,7 @@ func (t *Tree) makeLink(l *symlinks.Accepted) error {
 	}
 
 	t.written++
+	t.disk.MarkNewLink(path.Dir(l.Path))
 	if isLink {
 		return t.replaceLink(l)
 	}
@@ -182,6 +183,7 @@ func (t *Tree) removeOldFile(file oldFile) error {
 		return errDirInTheWay(file.local)
 	}
 
+	t.disk.MarkChanged(path.Dir(file.local))
 	remove := func() error {
 		if err := disk.Remove(t.root, file.local); !errors.Is(err, fs.ErrNotExist) {
 			return err

@@ -144,6 +144,24 @@ func makeDirForOwnFiles(root *os.Root) (string, error) {
 	}
 }
 
+// markChanged reports the new names of the files. No file may be set aside meanwhile.
+func (s *setAsideFiles) markChanged(to *disk.TreeSync) {
+	for _, local := range s.locals {
+		to.MarkChanged(path.Dir(path.Join(s.dir, local)))
+	}
+}
+
+// syncNames is for a download that has no disk.TreeSync of its own.
+func (s *setAsideFiles) syncNames(root *os.Root) error {
+	on, err := disk.OpenTreeSync(root, 0)
+	if err != nil {
+		return err
+	}
+	defer on.Close()
+	s.markChanged(on)
+	return on.Sync()
+}
+
 func (s *setAsideFiles) add(local string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

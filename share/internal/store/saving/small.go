@@ -59,6 +59,7 @@ func writeWhole(file *os.File, data []byte) error {
 // dirMaker creates each directory only once. It is safe for concurrent use.
 type dirMaker struct {
 	root *os.Root
+	tree *Tree
 
 	mu   sync.Mutex // guards last; held while creating directories
 	last string
@@ -75,17 +76,22 @@ func (m *dirMaker) makeAll(dir string, mode func(dir string) fs.FileMode) error 
 	if dir == m.last {
 		return nil
 	}
+	isNew := !m.tree.inPlace // an interrupted download may have made it
 	for end, c := range dir + "/" {
 		if c != '/' || strings.HasPrefix(m.last, dir[:end]+"/") {
 			continue
 		}
 		err := m.root.Mkdir(filepath.FromSlash(dir[:end]), mode(dir[:end]))
+		isNew = isNew || err == nil
 		if errors.Is(err, fs.ErrExist) {
 			err = checkIsDir(m.root, dir[:end])
 		}
 		if err != nil {
 			return disk.NoSpace(err)
 		}
+	}
+	if isNew {
+		m.tree.disk.MarkChanged(dir)
 	}
 	m.last = dir
 	return nil

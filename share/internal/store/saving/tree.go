@@ -274,6 +274,7 @@ func (t *Tree) removeUnlistedFiles(ctx context.Context, root *os.Root) error {
 		if err := root.RemoveAll(name); err != nil {
 			return err
 		}
+		t.disk.MarkChanged(path.Dir(name))
 		if d.IsDir() {
 			return fs.SkipDir
 		}

@@ -6,6 +6,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// syncSingleFile sends the data of f to the drive. The drive empties its own cache when TreeSync.Sync syncs the
-// directory, once for all files.
-func syncSingleFile(f *os.File) error { return unix.Fsync(int(f.Fd())) }
+// syncWithoutFlush sends a file or directory to the drive. The drive empties its own cache when TreeSync.Sync syncs the
+// root, once for all of them.
+func syncWithoutFlush(f *os.File) error { return unix.Fsync(int(f.Fd())) }

@@ -9,15 +9,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// supportsSyncfs reports whether syncWholeFileSystem makes files in dir durable. On FUSE and some network disks, syncfs
-// sends nothing to the server, and its errors may be about files of other users.
+// syncfsTypes are the file systems that are known to write everything in syncfs. On FUSE, eCryptfs and some network disks, it
+// does not reach the disk behind them, and its errors may be about files of other users.
+var syncfsTypes = map[uint32]bool{
+	unix.EXT4_SUPER_MAGIC: true, unix.XFS_SUPER_MAGIC: true, unix.BTRFS_SUPER_MAGIC: true, unix.F2FS_SUPER_MAGIC: true,
+	unix.BCACHEFS_SUPER_MAGIC: true, 0x2fc12fc1: true, // ZFS
+	unix.MSDOS_SUPER_MAGIC: true, unix.EXFAT_SUPER_MAGIC: true, 0x7366746e: true, // NTFS in the kernel
+	unix.OVERLAYFS_SUPER_MAGIC: true, unix.TMPFS_MAGIC: true, unix.RAMFS_MAGIC: true,
+}
+
+// supportsSyncfs reports whether syncWholeFileSystem makes files in dir durable.
 func supportsSyncfs(dir *os.File) bool {
 	var at unix.Statfs_t
-	if err := unix.Fstatfs(int(dir.Fd()), &at); err != nil {
-		return false
-	}
-	kind := int64(uint32(at.Type))
-	return kind != fuse && !remoteTypes[kind]
+	return unix.Fstatfs(int(dir.Fd()), &at) == nil && syncfsTypes[uint32(at.Type)]
 }
 
 // syncWholeFileSystem writes all pending data of the file system that contains dir to the disk.

@@ -4,4 +4,5 @@ package disk
 
 import "os"
 
-func syncSingleFile(f *os.File) error { return f.Sync() }
+// syncWithoutFlush syncs a file or directory. Only macOS has a call that leaves it in the cache of the drive.
+func syncWithoutFlush(f *os.File) error { return f.Sync() }

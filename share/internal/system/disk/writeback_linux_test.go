@@ -63,7 +63,7 @@ func TestTreeSyncWritesEarly(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	if !tree.whole {
+	if !tree.whole.Load() {
 		t.Fatal("the file system is not synced as a whole")
 	}
 	writeMany := func() error {

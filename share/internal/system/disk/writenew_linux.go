@@ -10,10 +10,10 @@ import (
 
 // TryWriteNew creates a complete file. in and name are the results of the last call of Enter. It makes no os.File, which would
 // cost as much as one of its five system calls. It leaves nothing if it returns false, and the caller must then take the usual way,
-// which also names the error.
+// which also names the error. It is for directories that this program builds, so they are on the disk of the root.
 func (d *OpenDir) TryWriteNew(in *os.Root, name string, data []byte, mode fs.FileMode, attrs Attrs, on *TreeSync) (_ Identity, isWritten bool) {
 	modified, err := unix.TimeToTimespec(attrs.Time())
-	if err != nil || on.NeedsEachFile() || d.openHandle(in) != nil {
+	if err != nil || !on.whole.Load() || d.openHandle(in) != nil {
 		return Identity{}, false
 	}
 

@@ -25,7 +25,8 @@ func TestTryWriteNew(t *testing.T) {
 		}
 		return dir.TryWriteNew(in, name, []byte(text), 0o600, attrs, on)
 	}
-	whole := &TreeSync{whole: true}
+	whole := new(TreeSync)
+	whole.whole.Store(true)
 
 	got, isWritten := write("a", "first", whole)
 	info, err := root.Stat("a")
