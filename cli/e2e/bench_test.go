@@ -68,6 +68,10 @@ var rows = []struct {
 	{"many", rowMany},
 	{"many-tiny", rowManyTiny},
 	{"tiny", rowTiny},
+	{"update-15000", rowUpdate(writeProject, false)},
+	{"update-15000-daemon", rowUpdate(writeProject, true)},
+	{"update-100000", rowUpdate(writeHundredThousand, false)},
+	{"update-100000-daemon", rowUpdate(writeHundredThousand, true)},
 	{"idle", rowIdle},
 	{"idle-public", rowIdlePublic},
 	{"killed", rowKilled},
@@ -135,7 +139,8 @@ func BenchmarkTransfer(b *testing.B) {
 }
 
 // variants lists the rows that repeat another row or test under other conditions, only to measure the speed.
-var variants = []string{"million-files", "grown", "get-busy-disk", "get-sealed", "get-private", "four-limited", "crowd", "crowd-limited", "lossy-bbr", "many-tiny", "sync-tiny", "sync-million"}
+var variants = []string{"million-files", "grown", "get-busy-disk", "get-sealed", "get-private", "four-limited", "crowd", "crowd-limited", "lossy-bbr", "many-tiny", "sync-tiny", "sync-million",
+	"update-15000-daemon", "update-100000", "update-100000-daemon"}
 
 // TestTransfer runs each row of BenchmarkTransfer once with small files, the variants only with TESTS=soak. It checks
 // the results but not the times.
@@ -251,20 +256,27 @@ type contender struct {
 // Each trial has only one contest.
 func (x *trial) contest(bytes int64, contenders ...contender) map[string]values {
 	took := map[string]values{}
-	for again := true; again; x.rounds++ {
-		if x.full && !x.more() {
-			break
-		}
+	x.runRounds(func(round int) {
 		for i := range contenders {
-			c := contenders[(i+x.rounds)%len(contenders)]
-			took[c.name] = append(took[c.name], c.run(x.rounds).Seconds())
+			c := contenders[(i+round)%len(contenders)]
+			took[c.name] = append(took[c.name], c.run(round).Seconds())
 		}
-		again = x.full
-	}
+	})
 	for _, c := range contenders {
 		x.note(c.name, "%s", took[c.name].seconds(bytes))
 	}
 	return took
+}
+
+// runRounds calls run for each round. A trial may call it only once.
+func (x *trial) runRounds(run func(round int)) {
+	for again := true; again; x.rounds++ {
+		if x.full && !x.more() {
+			break
+		}
+		run(x.rounds)
+		again = x.full
+	}
 }
 
 // values are the results of several rounds, in seconds if they are from a contest.
