@@ -18,8 +18,8 @@ import (
 )
 
 // wholeMax is the maximum number of chunk groups of a listing that Download.Find downloads completely. For a
-// larger listing, each part that is read costs a round trip.
-const wholeMax = 16
+// larger listing, each part that is read costs a round trip, but the source need not compress and send the other parts.
+const wholeMax = 4
 
 // Download downloads a listing or attributes, first only the parts that a search reads, and then the rest with Fetch.
 type Download struct {

@@ -71,12 +71,13 @@ func TestFindDuringADownload(t *testing.T) {
 }
 
 func TestAttrsOfOneFileCostAPartOfTheDownload(t *testing.T) {
+	const groups = 12 // a large project
 	want := []disk.Attrs{disk.DirAttrs(disk.AttrsRoot, 0o750), disk.DirAttrs("bin", 0o700), {Path: "bin/tool", Mode: 0o755}}
 	var text []byte
 	for _, a := range want {
 		text = disk.AppendAttrs(text, a)
 	}
-	for i := 0; len(text) < 4*wholeMax*content.GroupSize; i++ {
+	for i := 0; len(text) < groups*content.GroupSize; i++ {
 		text = disk.AppendAttrs(text, disk.Attrs{Path: names.Path(fmt.Sprintf("docs/%0200d", i)), Mode: 0o644})
 	}
 	id, outboard := peertest.HashOf(t, text)
@@ -108,7 +109,7 @@ func TestAttrsOfOneFileCostAPartOfTheDownload(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("the attributes are %+v, want %+v", got, want)
 	}
-	if sent := source.sent.Load(); sent > 2*wholeMax {
-		t.Errorf("%d of %d chunk groups were sent, want at most half", sent, 4*wholeMax)
+	if sent := source.sent.Load(); sent > groups/2 {
+		t.Errorf("%d of %d chunk groups were sent, want at most half", sent, groups)
 	}
 }
