@@ -1,7 +1,6 @@
 package saving
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -137,9 +136,6 @@ func (t *Tree) fillAndRenameTempDir(ctx context.Context, temp string, lock *os.F
 		return errors.Join(t.noneSavedError(), t.parent.RemoveAll(temp))
 	}
 	t.job.Meter.Phase(report.PhaseWriting)
-	if err := t.disk.Sync(); err != nil {
-		return Explain(t.Target, err)
-	}
 	mode, err := disk.NewDirMode(t.parent, ".", t.Attrs.DirMode(t.sub))
 	if err != nil {
 		return Explain(t.Target, err)
@@ -149,6 +145,11 @@ func (t *Tree) fillAndRenameTempDir(ctx context.Context, temp string, lock *os.F
 	}
 	if err != nil && !disk.RefusesModes(err) {
 		return err
+	}
+	t.disk.MarkChanged(".")
+	if err := t.disk.Sync(); err != nil {
+		root.Chmod(".", 0o700) // it stays partial; the error of the sync matters more
+		return Explain(t.Target, err)
 	}
 	if _, err := t.parent.Lstat(t.base); err == nil {
 		return fmt.Errorf("%s: %w", names.Escape(t.Target), report.ErrExists)
@@ -160,7 +161,7 @@ func (t *Tree) fillAndRenameTempDir(ctx context.Context, temp string, lock *os.F
 	if err := t.job.Seeding.MoveDir(filepath.Join(t.parent.Name(), t.base), rename); err != nil {
 		return err
 	}
-	return cmp.Or(disk.SyncRoot(t.parent, "."), disk.SyncRoot(t.parent, t.base)) // its name and its mode
+	return disk.SyncRoot(t.parent, ".")
 }
 
 // hasData reports whether any file in root has data, or may have data that can't be read.

@@ -188,11 +188,11 @@ func (t *TreeSync) syncChanges(dirs map[string]bool) error {
 			return err
 		}
 	}
-	if runtime.GOOS == "windows" || (!isWhole && len(dirs) == 0) { // Windows can't sync directories
+	if runtime.GOOS == "windows" || len(dirs) == 0 { // Windows can't sync directories
 		return nil
 	}
 
-	if err := t.syncSubdirs(dirs, isWhole); err != nil || t.dir == nil {
+	if err := t.syncSubdirs(dirs, isWhole); err != nil || isWhole || t.dir == nil {
 		return err
 	}
 	return syncDirEntries(t.dir) // last, because it empties the cache of the drive; see syncWithoutFlush
