@@ -3,7 +3,8 @@
 // before their records expire. This regular announcement is called the sweep.
 //
 // It does not decide what is shared. Package add does, and calls Publisher.Publish, Republish and Retire.
-// Begin with these, in sign.go. Publisher.Run (pause.go, announce.go, repeat.go) keeps the shares announced.
+// Begin with these, in sign.go. revise.go publishes a version of a directory in which few files have changed.
+// Publisher.Run (pause.go, announce.go, repeat.go) keeps the shares announced.
 // keys.go has the keys of a share, sweep.go their regular announcement, and renew.go signs manifests again.
 // withdrawal.go withdraws names. ipfs.go selects the keys that are announced in the public IPFS DHT.
 package publish

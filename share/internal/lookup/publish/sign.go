@@ -9,7 +9,6 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/manifest"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -139,14 +138,21 @@ func (pb *Publisher) signManifest(r *catalog.Record, previous int64) error {
 // Publish signs a manifest for r and makes r visible to other peers. It withdraws the share old, which r
 // replaces. If old has no key, r replaces nothing. The argument rest has further files of r.
 func (pb *Publisher) Publish(old, r catalog.Record, rest ...catalog.HashedFile) error {
-	if r.Name == old.Name {
-		r.After = old.Since
-		if r.ID == old.ID { // the files were read again, for example because they were restored from a backup
-			r.Since = old.Since
-			r.After = old.After
-		}
-	}
+	followVersion(&r, old)
 	return pb.Replace(old, func() error { return pb.signAndMakeLive(r, rest...) })
+}
+
+// followVersion sets the fields by which the manifest of r names the version that it replaces.
+func followVersion(r *catalog.Record, old catalog.Record) {
+	if r.Name != old.Name {
+		return
+	}
+
+	r.After = old.Since
+	if r.ID == old.ID { // the files were read again, for example because they were restored from a backup
+		r.Since = old.Since
+		r.After = old.After
+	}
 }
 
 // Republish signs a new manifest for r, the new record of a share whose files are the same as in old. If only
@@ -168,57 +174,6 @@ func (pb *Publisher) Republish(r, old catalog.Record) (report.Share, error) {
 	err := renew() // there is nothing to withdraw, because the DHT records of the share stay valid
 	pb.NotifyChange()
 	return r.Share, err
-}
-
-// Revise publishes r, the new version of the directory old, in which few files have changed. It records only these
-// files, deletes the records of the files at the paths in gone, and announces and withdraws only their keys. If this
-// peer has signed the manifest of old, Revise signs a new one.
-func (pb *Publisher) Revise(old, r catalog.Record, changed []catalog.HashedFile, gone []string) error {
-	r.InsteadSeq = old.Seq
-	var dropped []catalog.FileRecord
-	record := func() (err error) {
-		dropped, err = pb.Catalog.Revise(r, changed, gone)
-		return err
-	}
-
-	var err error
-	if old.Own {
-		r.Since = 0
-		r.After = old.Since
-		err = pb.signAndRecord(&r, record)
-	} else {
-		err = record()
-	}
-	if err != nil {
-		return err
-	}
-	pb.NotifyChange()
-
-	if err := pb.announceRevision(old, r, changed, dropped); err != nil { // only log it, because the new version is already published
-		pb.Log.Warn("withdrawing the previous version failed", "path", r.Path, "err", err)
-	}
-	return nil
-}
-
-// announceRevision announces the directory r and its changed files. It withdraws the dropped files and the listing of old.
-func (pb *Publisher) announceRevision(old, r catalog.Record, changed []catalog.HashedFile, dropped []catalog.FileRecord) error {
-	k, err := pb.keysWithoutDirFiles(r)
-	k.Words, k.Pairs = nil, nil // they are the same as before
-	if len(k.First) > 0 && r.Scope.To == "" {
-		for _, f := range changed {
-			if f.Record.ID != r.ID && f.Record.ID != r.Attrs {
-				k.Files = append(k.Files, f.Record.ID.Multihash())
-			}
-		}
-	}
-	pb.scheduleReannouncing(k)
-	pb.later.add(r.Key)
-
-	var outdated []multihash.Multihash
-	for _, f := range dropped {
-		outdated = append(outdated, f.ID.Multihash())
-	}
-	return errors.Join(err, pb.WithdrawKeys(outdated), pb.DropListing(old.Share))
 }
 
 // IsCurrent reports whether the share needs no new manifest, unless its name was withdrawn. This is so if the
@@ -277,6 +232,9 @@ func (pb *Publisher) Replace(old catalog.Record, publish func() error) error {
 func (pb *Publisher) Retire(old catalog.Record, change func() error) (done bool, err error) {
 	var outdated Keys
 	if old.Key != 0 {
+		if now, ok, _ := pb.Catalog.Share(old.Key); ok { // it may have been revised since the caller has read it
+			old.ID, old.Attrs = now.ID, now.Attrs
+		}
 		outdated, err = pb.KeysOf(old)
 		if err != nil {
 			return false, err

@@ -20,6 +20,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/shares/watch"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/store/listing"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/manifest"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -73,8 +74,8 @@ func (o Options) readExclusionsFor(path string) Options {
 	return o
 }
 
-// addPathForUser runs the job for the user. If the files are unchanged, the share keeps its record, and unchangedKey is the key
-// of that record. Otherwise unchangedKey is 0.
+// addPathForUser runs the job for the user. If a comparison finds the files unchanged, unchangedKey is the key
+// of their record. Otherwise unchangedKey is 0.
 func (a *addJob) addPathForUser(ctx context.Context) (_ report.Share, unchangedKey catalog.Key, err error) {
 	if a.path == "" {
 		return report.Share{}, 0, fmt.Errorf("an empty path: %w", report.ErrNotShareable)
@@ -111,7 +112,7 @@ func (a *addJob) addPathForUser(ctx context.Context) (_ report.Share, unchangedK
 		a.adder.Watcher.Reload()
 	}
 
-	if a.compare {
+	if a.run == runCompare {
 		unchangedKey = a.previous.Key
 	}
 	return s, unchangedKey, nil
@@ -155,32 +156,55 @@ func (a *addJob) runWithRetries(ctx context.Context) (*addJob, report.Share, err
 	}
 }
 
-// republishOrRehash first compares a.path with its previous share, if there is one. If the files are unchanged, their
-// records are kept. Otherwise a second run hashes the changed files. It returns the job of the last run, and its result.
+// runKind says how a run of a job treats the records of the previous share.
+type runKind int
+
+const (
+	runAnew    runKind = iota // records all files under a new key
+	runCompare                // records no files, but returns catalog.ErrChanged at the first difference
+	runRevise                 // like runAnew, but records only what differs in a shared directory; see changes.go
+)
+
+// republishOrRehash shares a.path in as few runs as it can. It returns the job of the last run, and its result.
+//
+// A directory that the user adds again takes one run. Other jobs mostly find no change, so they first compare, which writes nothing.
 func (a *addJob) republishOrRehash(ctx context.Context) (*addJob, report.Share, error) {
 	known, err := a.readPathRecords()
 	if err != nil {
 		return a, report.Share{}, err
 	}
 
-	begin := func(compare bool) (report.Share, error) {
-		a = a.newRun(compare)
-		if compare {
+	begin := func(kind runKind) (report.Share, error) {
+		a = a.newRun(kind)
+		if kind == runCompare {
 			a.known = &known
 			a.previous = known.Share
 		}
 		return a.readAndShare(ctx)
 	}
 
-	hasPrevious := known.Share.Key != 0
-	s, err := begin(hasPrevious)
-	if errors.Is(err, catalog.ErrChanged) && a.compare {
-		s, err = begin(false)
+	isByUser := a.updatedKey == 0 && a.owner.IsZero()
+	first := runCompare
+	switch {
+	case known.Share.Key == 0:
+		first = runAnew
+	case isByUser && known.Share.Kind == names.KindDir:
+		first = runRevise
 	}
-	if errors.Is(err, catalog.ErrOutboardGone) {
-		// The previous call of begin() relied on a catalog record that was removed in the meantime, so hash
-		// all files.
-		s, err = begin(false)
+
+	s, err := begin(first)
+	if first == runCompare && errors.Is(err, catalog.ErrChanged) {
+		s, err = begin(runRevise)
+	}
+	if first == runRevise && errors.Is(disk.NoSpace(err), report.ErrNoSpace) { // unchanged files need no space for a listing
+		if same, sameErr := begin(runCompare); sameErr == nil {
+			return a, same, nil
+		}
+	}
+
+	isOvertaken := isByUser && a.run == runRevise && (errors.Is(err, catalog.ErrReplaced) || errors.Is(err, catalog.ErrChanged))
+	if isOvertaken || errors.Is(err, catalog.ErrOutboardGone) { // the run has relied on records that were removed in the meantime
+		s, err = begin(runAnew)
 	}
 
 	if err != nil {
@@ -193,7 +217,7 @@ func (a *addJob) republishOrRehash(ctx context.Context) (*addJob, report.Share, 
 }
 
 // newRun returns a job with the same task as a. Of the results of a, it keeps only the warnings that were already given.
-func (a *addJob) newRun(compare bool) *addJob {
+func (a *addJob) newRun(kind runKind) *addJob {
 	return &addJob{
 		adder:          a.adder,
 		path:           a.path,
@@ -204,7 +228,7 @@ func (a *addJob) newRun(compare bool) *addJob {
 		editedUnlisted: a.editedUnlisted,
 		enter:          a.enter,
 		movedID:        a.movedID,
-		compare:        compare,
+		run:            kind,
 		reading:        a.reading,
 		warned:         a.warned,
 		progress:       report.NewMeter(a.options.Progress, report.PhaseHashing),
@@ -239,11 +263,11 @@ type addJob struct {
 	batchBytes int64                // approximate size of the outboards (hash trees) of these files
 	recorded   int
 
-	// compare is true for a run that records no files, but returns catalog.ErrChanged at the first difference
-	// from the previous share.
-	compare bool
-	// warned contains the warnings of an earlier run that only compared files, so that the next run does not
-	// repeat them.
+	run  runKind
+	diff *recordDiff // nil unless the job may still keep the key of the previous share
+	// listings are the listings and attributes that the job has made. Until they are recorded, only this keeps them on the disk.
+	listings []*listing.File
+	// warned contains the warnings of an earlier run, so that the next run does not repeat them.
 	warned map[string]bool
 
 	// watch is the record of a watched share, or nil if the share is not watched.
@@ -328,7 +352,7 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 	if a.limits != nil {
 		return a.publishChangedFiles(ctx, s)
 	}
-	if a.compare {
+	if a.run == runCompare {
 		return a.republishUnchanged(ctx, s, info)
 	}
 	return a.hashAndPublish(ctx, s, info)
@@ -392,7 +416,7 @@ func (a *addJob) checkAndDescribeShare() (s report.Share, info fs.FileInfo, err 
 }
 
 func (a *addJob) loadAndCheckPreviousShare(info fs.FileInfo) (err error) {
-	if !a.compare { // otherwise republishOrRehash has just read the previous share
+	if a.run != runCompare { // otherwise republishOrRehash has just read the previous share
 		a.previous, _, err = a.adder.Catalog.ByOwner(a.owner, a.path)
 	}
 	if !a.movedID.IsZero() && a.previous.Key != 0 {
@@ -411,26 +435,32 @@ func (a *addJob) loadAndCheckPreviousShare(info fs.FileInfo) (err error) {
 
 // hashAndPublish hashes the files that the catalog does not know, and publishes the share.
 func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.FileInfo) (report.Share, error) {
-	if info.IsDir() { // a single file needs no key yet, because it is recorded together with its share
-		var err error
+	old := a.previous
+	var err error
+	switch {
+	case !a.isDir: // a single file needs no key yet, because it is recorded together with its share
+	case a.run == runRevise && a.owner.IsZero() && old.Kind == names.KindDir:
+		a.diff, err = newRecordDiff(a.adder.Catalog, old.Key)
+		defer a.diff.stop()
+	default:
 		a.key, err = a.adder.Catalog.Begin(a.path)
-		if err != nil {
-			return report.Share{}, err
-		}
+	}
+	if err != nil {
+		return report.Share{}, err
 	}
 
-	err := a.hashContent(ctx, &s, info)
+	defer a.discardListings()
+	err = a.hashContent(ctx, &s, info)
 	if err == nil {
 		err = cmp.Or(ctx.Err(), a.checkMovedSharePublishable(s)) // the hashing of small files does not check whether ctx has ended
 	}
 
-	old := a.previous
-	updatesDir := a.updatedKey != 0 && a.key != 0
+	updatesDir := a.updatedKey != 0 && a.isDir
 	isSameContent := s.ID == old.ID && s.Attrs == old.Attrs
 	hasNewRecords := a.hashedFiles.Load()+a.movedFiles.Load() != 0
 	if err == nil && updatesDir && isSameContent && !hasNewRecords {
 		// All changed files are unreadable at the moment, so keep the previous share.
-		if err := a.adder.Remove(a.key); err != nil {
+		if err := a.removeNewKey(); err != nil {
 			return report.Share{}, err
 		}
 		return a.keepPreviousShare(s)
@@ -440,18 +470,14 @@ func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.Fil
 		s.Scope.Unlisted = true
 		s.Mirrors = nil // remove the mirrors, because they have the previous content
 	}
-	if err == nil && a.isDir {
-		err = a.storeMoreInherited(a.key)
-	}
-	if err == nil {
-		r := catalog.Record{Share: s, Watch: a.watch, How: a.optionsToRecord(s), Key: a.key, Instead: a.updatedKey, InsteadSeq: a.seq}
-		err = a.adder.Publisher.Publish(old, r, a.batch...)
+	if err == nil && a.diff != nil {
+		s, err = a.publishDiff(s)
+	} else if err == nil {
+		err = a.publishUnderNewKey(s)
 	}
 	if err != nil {
-		if a.key != 0 {
-			err = errors.Join(err, a.adder.Remove(a.key))
-		}
-		return report.Share{}, errors.Join(err, a.adder.Publisher.DropListing(s))
+		a.discardListings()
+		return report.Share{}, errors.Join(err, a.removeNewKey(), a.adder.Publisher.DropListing(s))
 	}
 
 	if old.Key != 0 && old.Name != "" && old.Name != s.Name {
@@ -459,6 +485,31 @@ func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.Fil
 	}
 	a.progress.Flush()
 	return s, nil
+}
+
+func (a *addJob) publishUnderNewKey(s report.Share) error {
+	if a.isDir {
+		if err := a.storeMoreInherited(a.key); err != nil {
+			return err
+		}
+	}
+
+	r := a.describeRecord(s, a.key)
+	r.Instead = a.updatedKey
+	r.InsteadSeq = a.seq
+	return a.adder.Publisher.Publish(a.previous, r, a.batch...)
+}
+
+func (a *addJob) describeRecord(s report.Share, key catalog.Key) catalog.Record {
+	return catalog.Record{Share: s, Watch: a.watch, How: a.optionsToRecord(s), Key: key}
+}
+
+// removeNewKey removes what the job has recorded for a share that it does not publish.
+func (a *addJob) removeNewKey() error {
+	if a.key == 0 {
+		return nil
+	}
+	return a.adder.Remove(a.key)
 }
 
 // hashContent hashes the file or directory at a.path, and sets the content ID and the size of s.
@@ -496,6 +547,9 @@ func (a *addJob) keepPreviousShare(s report.Share) (report.Share, error) {
 
 	var now report.Share // returned instead of old.Share, because the scope may have changed during the scan
 	err := a.adder.Catalog.Amend(old.Key, func(r *catalog.Record) {
+		if r.ID != old.ID || r.Attrs != old.Attrs {
+			return
+		}
 		r.Problems = s.Problems
 		r.ProblemCount = s.ProblemCount
 		if how := r.HowAdded(); how != nil {
@@ -510,8 +564,8 @@ func (a *addJob) keepPreviousShare(s report.Share) (report.Share, error) {
 		}
 		now = r.Share
 	})
-	if err != nil {
-		return report.Share{}, err
+	if err != nil || now.ID.IsZero() {
+		return report.Share{}, cmp.Or(err, catalog.ErrReplaced)
 	}
 
 	a.adder.Publisher.NotifyChange()

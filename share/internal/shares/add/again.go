@@ -23,17 +23,9 @@ import (
 // republishUnchanged publishes s with the content of the earlier share at the same path. It reads only the directories,
 // and keeps the records of the files. If a file has changed, it returns catalog.ErrChanged.
 func (a *addJob) republishUnchanged(ctx context.Context, s report.Share, info fs.FileInfo) (report.Share, error) {
-	ad := a.adder
 	old := a.previous
-	// If the share was not watched before, the inodes of its files must be recorded now.
-	if old.Key == 0 || old.Kind != s.Kind || old.Name != s.Name || (a.watch != nil && old.Watch == nil) {
-		return report.Share{}, catalog.ErrChanged
-	}
-	// If another share with this name is newer, this share must be recorded anew to become the newest.
-	if a.updatedKey == 0 && a.owner.IsZero() && !a.hadNoRelatedShares() {
-		if newest, err := ad.Catalog.NewestOf(s.Name.Digest()); err != nil || newest != old.Key {
-			return report.Share{}, cmp.Or(err, catalog.ErrChanged)
-		}
+	if mayKeepKey, err := a.mayKeepKey(s); !mayKeepKey {
+		return report.Share{}, cmp.Or(err, catalog.ErrChanged)
 	}
 	if err := a.hashContent(ctx, &s, info); err != nil {
 		return report.Share{}, err
@@ -48,16 +40,36 @@ func (a *addJob) republishUnchanged(ctx context.Context, s report.Share, info fs
 	if a.updatedKey != 0 || !a.owner.IsZero() {
 		return a.keepPreviousShare(s)
 	}
+	defer a.progress.Flush()
+	return a.republish(s)
+}
+
+// mayKeepKey reports whether s may take the place of the previous share, with the records of its files.
+func (a *addJob) mayKeepKey(s report.Share) (bool, error) {
+	old := a.previous
+	lacksInodes := a.watch != nil && old.Watch == nil // only a watched share records them
+	if old.Key == 0 || old.Kind != s.Kind || old.Name != s.Name || lacksInodes {
+		return false, nil
+	}
+
+	staysAsItIs := a.run == runCompare && a.updatedKey != 0
+	if staysAsItIs || !a.owner.IsZero() || a.hadNoRelatedShares() {
+		return true, nil
+	}
+	newest, err := a.adder.Catalog.NewestOf(s.Name.Digest()) // s must become the newest share of its name
+	return err == nil && newest == old.Key, err
+}
+
+// republish publishes s, which has the same files and records as the previous share.
+func (a *addJob) republish(s report.Share) (report.Share, error) {
+	old := a.previous
 	if err := a.storeMoreInherited(old.Key); err != nil {
-		return report.Share{}, err
+		return s, err
 	}
-	r := catalog.Record{Share: s, Stage: catalog.StageLive, Watch: a.watch, How: a.optionsToRecord(s), Key: old.Key}
-	s, err := ad.Publisher.Republish(r, old)
-	if err != nil {
-		return report.Share{}, err
-	}
-	a.progress.Flush()
-	return s, nil
+
+	r := a.describeRecord(s, old.Key)
+	r.Stage = catalog.StageLive
+	return a.adder.Publisher.Republish(r, old)
 }
 
 // hadNoRelatedShares reports whether the job compares a share that was alone in the catalog; see catalog.PathRecords.
@@ -106,22 +118,13 @@ func (a *addJob) checkSameLinks(s *report.Share, previous []symlinks.Link) error
 	return nil
 }
 
-// checkSameListing returns catalog.ErrChanged if list differs from the previous share's listing with this ID, or if the stored
-// file with that listing is damaged or missing. It accepts a stored file whose inode or times have changed, for example because
-// it was restored from a backup.
+// checkSameListing returns catalog.ErrChanged unless list is the same as the previous share's intact listing with this ID.
 func (a *addJob) checkSameListing(ctx context.Context, list *listing.Comparison, id content.ID) error {
-	path := a.adder.Listings.Path(id)
-	f, ok, err := a.adder.Catalog.File(a.previous.Key, path)
-	if err != nil {
-		return err
-	}
-	if !ok || f.ID != id || !list.IsSame() {
+	if !list.IsSame() {
 		return catalog.ErrChanged
 	}
-	if err := a.adder.Files.CheckUnchanged(ctx, catalog.File{FileRecord: f, Path: path, Share: a.previous.Key}); err != nil {
-		return cmp.Or(ctx.Err(), catalog.ErrChanged)
-	}
-	return nil
+	_, err := a.checkStoredListing(ctx, id)
+	return err
 }
 
 // A growing log file has changed at each scan. If each scan published the new version of a large file, no
@@ -226,7 +229,7 @@ func (a *addJob) checkAndRecordMount(local string) error {
 func (a *addJob) findMovedFile(ctx context.Context, path string, info fs.FileInfo, open func(flag int) (*os.File, error)) (catalog.HashedFile, bool, error) {
 	now := disk.IdentityOf(info)
 	looked := time.Now()
-	if a.watch == nil || a.compare || now.Ino == 0 {
+	if a.watch == nil || a.run == runCompare || now.Ino == 0 {
 		return catalog.HashedFile{}, false, nil
 	}
 	candidates, err := a.adder.Catalog.ByInode(now)

@@ -51,20 +51,18 @@ func (a *addJob) hashDir(ctx context.Context, s *report.Share) error {
 	}
 	defer root.Close()
 
-	if a.compare {
+	if a.run == runCompare {
 		return a.compareDir(ctx, s, root)
 	}
 
-	list, err := a.adder.Listings.Create()
+	list, err := a.createListing()
 	if err != nil {
 		return err
 	}
-	defer list.Discard()
-	attrs, err := a.adder.Listings.Create()
+	attrs, err := a.createListing()
 	if err != nil {
 		return err
 	}
-	defer attrs.Discard()
 
 	if err := a.hashTreeIntoListing(ctx, s, root, list, attrs); err != nil {
 		return err
@@ -72,11 +70,10 @@ func (a *addJob) hashDir(ctx context.Context, s *report.Share) error {
 
 	if len(a.links) > 0 {
 		plain := attrs
-		attrs, err = a.adder.Listings.Create()
+		attrs, err = a.createListing()
 		if err != nil {
 			return err
 		}
-		defer attrs.Discard()
 		if err := errors.Join(writeLinks(s, list, plain, attrs, a.links), attrs.Flush()); err != nil {
 			return err
 		}
@@ -87,9 +84,23 @@ func (a *addJob) hashDir(ctx context.Context, s *report.Share) error {
 	if err == nil && attrs.Size() > 0 {
 		s.Attrs, err = a.storeListing(ctx, attrs)
 	}
-	// The listing and the attributes must be recorded before Discard, because after that, listings without a
-	// record may be removed.
-	return errors.Join(err, a.flushBatch())
+	return err
+}
+
+// createListing returns an empty file for a listing or attributes, which lasts until discardListings is called.
+func (a *addJob) createListing() (*listing.File, error) {
+	f, err := a.adder.Listings.Create()
+	if err == nil {
+		a.listings = append(a.listings, f)
+	}
+	return f, err
+}
+
+func (a *addJob) discardListings() {
+	for _, f := range a.listings {
+		f.Discard()
+	}
+	a.listings = nil
 }
 
 // hashTreeIntoListing walks the directory root, hashes and records its files, and writes its listing and its attributes.
@@ -159,6 +170,10 @@ func (a *addJob) hashQueuedEntries(ctx context.Context, root *os.Root, jobs <-ch
 
 // storeListing stores a listing, or attributes, and records it with the next batch.
 func (a *addJob) storeListing(ctx context.Context, f *listing.File) (content.ID, error) {
+	if h, ok := a.findStoredListing(ctx, f); ok {
+		return h.Record.ID, a.addToBatch(h)
+	}
+
 	h, err := f.Keep(ctx)
 	if err != nil {
 		return content.ID{}, err
@@ -297,7 +312,7 @@ func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, jobs, o
 // queueEntry passes a file to the hashers, and any entry to the listing.
 func (a *addJob) queueEntry(ctx context.Context, e disk.WalkEntry, jobs, ordered chan<- treeJob) error {
 	j := treeJob{entry: e, result: make(chan treeResult, 1)}
-	if !e.Dir && !a.compare {
+	if !e.Dir && a.run != runCompare {
 		j.earlier = a.repeated.listEarlierPaths(e)
 	}
 

@@ -42,7 +42,7 @@ func (a *addJob) hashSingleFile(ctx context.Context, s *report.Share, info fs.Fi
 	}
 	defer end()
 
-	if a.updatedKey != 0 && !a.compare { // a scan may keep the previous version without reading the file
+	if a.updatedKey != 0 && a.run != runCompare { // a scan may keep the previous version without reading the file
 		now, err := disk.Identify(a.path)
 		if err != nil {
 			return err
@@ -194,10 +194,10 @@ func (a *addJob) openAndHashFile(ctx context.Context, path string, parallel bool
 		a.progress.Add(before.Size)
 		return h, err
 	}
-	if a.compare && a.updatedKey == 0 {
+	if a.run == runCompare && a.updatedKey == 0 {
 		return catalog.HashedFile{}, catalog.ErrChanged // the next run hashes the file
 	}
-	if a.compare {
+	if a.run == runCompare {
 		return a.reuseRecordIfSameData(ctx, path, f, before)
 	}
 	if h, ok, err := a.findHashInOtherRecords(ctx, path, before); ok || err != nil {
@@ -318,13 +318,14 @@ const (
 )
 
 func (a *addJob) addToBatch(h catalog.HashedFile) error {
-	if a.compare {
-		return nil // this run only compares, so the existing records stay
+	if a.run == runCompare {
+		return nil // the existing records stay
+	}
+	if a.diff != nil {
+		return a.addIfChanged(h)
 	}
 
-	a.batch = append(a.batch, h)
-	a.batchBytes += 32 * content.GroupCount(h.Record.Identity.Size) // size of the outboard
-
+	a.appendToBatch(h)
 	filesMax := min(max(catalog.BatchMax, a.recorded/batchPart), batchMost)
 	hasRoom := len(a.batch) < filesMax && a.batchBytes < batchBytes
 	if a.limits != nil || hasRoom {
@@ -333,11 +334,12 @@ func (a *addJob) addToBatch(h catalog.HashedFile) error {
 	return a.flushBatch()
 }
 
-func (a *addJob) flushBatch() error {
-	if len(a.batch) == 0 {
-		return nil
-	}
+func (a *addJob) appendToBatch(h catalog.HashedFile) {
+	a.batch = append(a.batch, h)
+	a.batchBytes += 32 * content.GroupCount(h.Record.Identity.Size) // size of the outboard
+}
 
+func (a *addJob) flushBatch() error {
 	err := a.adder.Catalog.PutFiles(a.key, a.batch)
 	a.recorded += len(a.batch)
 	clear(a.batch) // frees the memory of the hash trees

@@ -197,7 +197,11 @@ func (a *addJob) findNewRecord(path string) (catalog.FileRecord, bool, error) {
 	}
 	f.indexed = len(a.batch)
 
-	if record, ok := f.inBatch[path]; ok || a.recorded == 0 {
+	record, ok := f.inBatch[path]
+	switch {
+	case !ok && a.diff != nil && a.diff.keeps(path):
+		return a.adder.Catalog.File(a.previous.Key, path)
+	case ok || a.recorded == 0:
 		return record, ok, nil
 	}
 	return a.adder.Catalog.File(a.key, path)

@@ -2,8 +2,8 @@
 // restricted files, and publishes the result.
 //
 // An addition by the user, a scan of a watched share, and the record of an offer, a link or a pin (owned.go) all run as an addJob
-// (add.go). The job first compares path with its previous share, without reading unchanged files (again.go).
-// If something has changed, it hashes the new files (hashAndPublish in add.go, dir.go, file.go). restricted.go handles files
+// (add.go). The job hashes the files that its previous share does not have (hashAndPublish in add.go, dir.go, file.go), and records
+// what differs (changes.go). If a change is unlikely, it first only compares (again.go). restricted.go handles files
 // that are restricted to fewer people than their directory, and part.go makes versions of a directory without some entries.
 package add
 
@@ -98,7 +98,7 @@ func (ad *Adder) IsUnchanged(ctx context.Context, r catalog.Record) (_ bool, err
 		}
 		return ad.Files.IsUnchanged(ctx, r)
 	}
-	a := &addJob{adder: ad, path: r.Path, ownership: ownership{owner: r.Owner}, previous: r, updatedKey: r.Key, seq: r.Seq, options: o, compare: true, progress: report.NewMeter(nil, report.PhaseHashing)}
+	a := &addJob{adder: ad, path: r.Path, ownership: ownership{owner: r.Owner}, previous: r, updatedKey: r.Key, seq: r.Seq, options: o, run: runCompare, progress: report.NewMeter(nil, report.PhaseHashing)}
 	_, err = a.readAndShare(ctx)
 	if errors.Is(err, catalog.ErrChanged) || errors.Is(err, catalog.ErrReplaced) || errors.Is(err, fs.ErrNotExist) {
 		return false, nil

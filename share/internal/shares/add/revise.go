@@ -122,13 +122,13 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 		return s, err
 	}
 	defer root.Close()
+	defer a.discardListings()
 	var files [4]*listing.File // the lines of the visited files in the listing and the attributes, and then the new versions of both
 	for i := range files {
-		files[i], err = listings.Create()
+		files[i], err = a.createListing()
 		if err != nil {
 			return s, err
 		}
-		defer files[i].Discard()
 	}
 	if err := a.hashTreeIntoListing(ctx, &s, root, files[0], files[1]); err != nil {
 		return s, err
@@ -167,11 +167,10 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 	s.LinkedSize = old.LinkedSize
 	if links := a.reviseLinks(attrs); links != nil {
 		patched := files[3]
-		files[3], err = listings.Create()
+		files[3], err = a.createListing()
 		if err != nil {
 			return s, err
 		}
-		defer files[3].Discard()
 		if err := writeLinks(&s, files[2], patched, files[3], links); err != nil {
 			return s, err
 		}

@@ -36,7 +36,7 @@ func (a *addJob) warnf(key, format string, args ...any) {
 // warnedMax is the maximum number of warnings in addJob.warned. The next run may repeat all further warnings.
 const warnedMax = 1000
 
-// warn passes a warning to the user, unless the first run of the job, which only compares the files, has
+// warn passes a warning to the user, unless an earlier run of the job has
 // already done so. It may be called from several goroutines.
 func (a *addJob) warn(m report.Message) {
 	if a.options.Warn == nil && a.options.WarnMessage == nil {
@@ -48,7 +48,7 @@ func (a *addJob) warn(m report.Message) {
 		if a.warned[line] {
 			return
 		}
-		if a.compare && len(a.warned) < warnedMax {
+		if a.run != runAnew && len(a.warned) < warnedMax {
 			if a.warned == nil {
 				a.warned = map[string]bool{}
 			}

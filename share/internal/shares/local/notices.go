@@ -59,6 +59,14 @@ func (fl *Files) ReportEnd(r catalog.Record, why report.State) {
 	fl.reportIfChanged(r.Share, r)
 }
 
+// ForgetState is called when a share has a new version under the same key, so that the changes of that version are reported.
+func (fl *Files) ForgetState(key catalog.Key) {
+	n := &fl.notices
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	delete(n.noticed, key)
+}
+
 // reportIfChanged passes s, the present state of the share r, to the observers unless they know it.
 func (fl *Files) reportIfChanged(s report.Share, r catalog.Record) {
 	isUsersShare := r.Own && r.Owner.IsZero() && !fl.IsTemporary(r.Path)

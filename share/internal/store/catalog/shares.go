@@ -135,15 +135,18 @@ func indexShare(tx *bbolt.Tx, r Record) error {
 }
 
 // Update replaces the record of a share that is not being added or removed. Its name, content ID and path
-// must not change. If the share was removed since r was read, Update does nothing.
+// must not change. If the share was removed or revised since r was read, Update does nothing.
 func (c *Catalog) Update(r Record) error { return c.replaceShare(r, nil) }
 
 // Renew is like Update, but for a share that is added again with the same content. It returns ErrChanged if
-// the share was removed.
+// the share was removed or revised.
 func (c *Catalog) Renew(r Record) error { return c.replaceShare(r, ErrChanged) }
 
 func (c *Catalog) replaceShare(r Record, errIfRemoved error) error {
 	return c.updateShareUnlessRemoved(r.Key, errIfRemoved, func(tx *bbolt.Tx, now Record) error {
+		if now.ID != r.ID || now.Attrs != r.Attrs {
+			return errIfRemoved
+		}
 		return errors.Join(rewriteShare(tx, now, r), c.updateWithdrawal(tx, now))
 	})
 }
