@@ -121,8 +121,8 @@ func TestAddSeesEveryChange(t *testing.T) {
 			if err := l.catalog.ContentsOfShare(after.Key, func(content.ID, int64) { recorded++ }); err != nil {
 				t.Fatal(err)
 			}
-			if after.Key == before.Key || recorded != files {
-				t.Errorf("share %d became %d with %d files recorded, want another with %d", before.Key, after.Key, recorded, files)
+			if after.Seq <= before.Seq || recorded != files {
+				t.Errorf("manifest %d became %d with %d files recorded, want a newer one with %d", before.Seq, after.Seq, recorded, files)
 			}
 			l.mustKeep(t, 1)
 		})

@@ -24,6 +24,7 @@ type Keys struct {
 	name      names.Name
 
 	share catalog.Key
+	id    content.ID
 	scope report.Scope
 }
 
@@ -63,6 +64,7 @@ func (pb *Publisher) keysWithoutDirFiles(r catalog.Record) (k Keys, err error) {
 		publisher: publicManifestPublisher(r),
 		name:      r.Name,
 		share:     r.Key,
+		id:        r.ID,
 		scope:     r.Scope,
 	}
 	k.Pairs = r.SweptPairs()

@@ -111,7 +111,7 @@ func (pb *Publisher) announceSharesConcurrently(ctx context.Context, shares []ca
 	return g.Wait()
 }
 
-// OutdatedKeys returns the keys that no share needs any more, because a share was removed, or its scope was
+// OutdatedKeys returns the keys that no share needs any more, because a share was removed or revised, or its scope was
 // changed, after its keys were read.
 func (pb *Publisher) OutdatedKeys(shares []Keys) (stop []multihash.Multihash, err error) {
 	for _, k := range shares {
@@ -122,7 +122,7 @@ func (pb *Publisher) OutdatedKeys(shares []Keys) (stop []multihash.Multihash, er
 		if err != nil {
 			return stop, err
 		}
-		if ok && pb.asAnnounced(now).Scope == k.scope {
+		if ok && now.ID == k.id && pb.asAnnounced(now).Scope == k.scope {
 			continue
 		}
 		unneeded, err := pb.UnneededKeys(k)

@@ -9,6 +9,7 @@ import (
 // MayPublishChanges reports whether PublishChanges can replace old by r, which has the same key and name. The files that stay
 // must be announced to the same people as before.
 func (pb *Publisher) MayPublishChanges(old, r catalog.Record) bool {
+	r.Own = true // as it is after signing
 	r.Kept = r.Scope.IsOnlyFor(pb.Node.ID())
 	was, now := pb.asAnnounced(old), pb.asAnnounced(r)
 	return old.Own && was.Scope == now.Scope && was.IsAnnounced() == now.IsAnnounced()

@@ -254,6 +254,7 @@ type addJob struct {
 	previous catalog.Record // the share to replace; its Key is 0 if there is none
 	// known has the records of path that were read just before a run that only compares. Otherwise it is nil.
 	known      *catalog.PathRecords
+	window     *recordWindow // for the files of previous during a walk of all of them; otherwise nil
 	others     otherRecords
 	equalFiles sync.Map // content.ID → filesByInode; see listRecordsOfFile
 	// reading limits the files that concurrent jobs read, by their total size; nil: no limit.

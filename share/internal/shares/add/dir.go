@@ -26,7 +26,8 @@ type treeJob struct {
 	entry  disk.WalkEntry
 	result chan treeResult // capacity 1
 	// earlier has other local paths of the same file. If there are any, the job does not go to a hasher.
-	earlier []string
+	earlier     []string
+	needsHasher bool
 }
 
 type treeResult struct {
@@ -36,9 +37,6 @@ type treeResult struct {
 	kept  *names.Entry // entry of the previous version, if the new listing keeps it because the file can't be read now; otherwise nil
 	attrs disk.Attrs
 }
-
-// queueMax is the maximum number of entries that wait between the walk and the listing.
-const queueMax = 512
 
 // parallelFrom is the size from which a file is hashed by all processors together.
 const parallelFrom = 16 << 20
@@ -113,26 +111,29 @@ func (a *addJob) hashTreeIntoListing(ctx context.Context, s *report.Share, root 
 	a.ignores = disk.NewIgnoreFiles()
 	if a.limits != nil {
 		maps.Copy(a.ignores.Sizes, a.previous.Watch.Ignores) // the walk does not reach all of them
+	} else {
+		a.window = &recordWindow{catalog: a.adder.Catalog, key: a.previous.Key}
 	}
 
 	g, working := errgroup.WithContext(ctx) // the new context ends when g.Wait returns, so use ctx after that
-	jobs := make(chan treeJob, queueMax)
-	ordered := make(chan treeJob, queueMax)
+	queue := newTreeQueue()
 	g.Go(func() error {
-		defer close(jobs)
-		defer close(ordered)
-		return a.walkAndQueueEntries(working, root, jobs, ordered)
+		defer queue.close()
+		if err := a.walkAndQueueEntries(working, root, queue); err != nil {
+			return err
+		}
+		return queue.flush(working)
 	})
 	for range runtime.GOMAXPROCS(0) {
 		g.Go(func() error {
-			a.hashQueuedEntries(working, root, jobs)
+			a.hashQueuedEntries(working, root, queue.toHash)
 			return nil
 		})
 	}
 	g.Go(func() error {
 		files := treeOpener{root: root}
 		defer files.close()
-		for j := range ordered {
+		for j := range queue.ordered {
 			if len(j.earlier) > 0 {
 				f, err := a.hashRepeatedFile(working, &files, j)
 				j.result <- treeResult{file: f, err: err}
@@ -258,7 +259,7 @@ func (t *treeOpener) close() {
 }
 
 // walkAndQueueEntries walks the directory root, and passes each entry that is shared to queueEntry.
-func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, jobs, ordered chan<- treeJob) error {
+func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, queue *treeQueue) error {
 	defer func() {
 		if a.previousListing != nil {
 			a.previousListing.close()
@@ -272,9 +273,9 @@ func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, jobs, o
 	w.Problem = a.reportProblem
 	w.Ignores = a.ignores
 	w.Links = a.links
-	w.Visit = func(e disk.WalkEntry) error { return a.queueEntry(ctx, e, jobs, ordered) }
+	w.Visit = func(e disk.WalkEntry) error { return a.queueEntry(ctx, e, queue) }
 	if a.updatedKey != 0 && a.owner.IsZero() { // a comparison must walk as Record has, which keeps nothing
-		w.Keep = func(l disk.UnreadableEntry) (bool, error) { return a.keepPreviousEntries(ctx, ordered, l) }
+		w.Keep = func(l disk.UnreadableEntry) (bool, error) { return a.keepPreviousEntries(ctx, queue, l) }
 	}
 	if a.limits != nil {
 		w.Only = func(dir string) []string { return a.limits.names[dir] }
@@ -310,7 +311,7 @@ func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, jobs, o
 }
 
 // queueEntry passes a file to the hashers, and any entry to the listing.
-func (a *addJob) queueEntry(ctx context.Context, e disk.WalkEntry, jobs, ordered chan<- treeJob) error {
+func (a *addJob) queueEntry(ctx context.Context, e disk.WalkEntry, queue *treeQueue) error {
 	j := treeJob{entry: e, result: make(chan treeResult, 1)}
 	if !e.Dir && a.run != runCompare {
 		j.earlier = a.repeated.listEarlierPaths(e)
@@ -320,19 +321,9 @@ func (a *addJob) queueEntry(ctx context.Context, e disk.WalkEntry, jobs, ordered
 		j.result <- treeResult{}
 	} else if len(j.earlier) == 0 {
 		a.progress.Expect(e.Info.Size())
-		select {
-		case jobs <- j:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+		j.needsHasher = true
 	}
-
-	select {
-	case ordered <- j:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return queue.add(ctx, j)
 }
 
 // writeListingEntry waits for the hash of one entry and writes it to the listing. If a file can't be read, or keeps

@@ -78,10 +78,13 @@ func (a *addJob) findUnchangedRecord(path string, identity disk.Identity) (h cat
 	}
 
 	var was catalog.FileRecord
-	if a.known != nil && a.previous.Kind == names.KindFile {
+	switch {
+	case a.known != nil && a.previous.Kind == names.KindFile:
 		was = a.known.File
 		ok = !was.ID.IsZero()
-	} else {
+	case a.window != nil:
+		was, ok, err = a.window.find(path)
+	default:
 		was, ok, err = a.adder.Catalog.File(a.previous.Key, path)
 	}
 	if err != nil || !ok || !was.Identity.SameVersion(identity) || was.Modified {

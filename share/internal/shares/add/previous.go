@@ -77,7 +77,7 @@ func (p *previousListing) entriesForUnreadablePath(l disk.UnreadableEntry) (entr
 
 // keepPreviousEntries handles a file or directory that can't be read now. The new listing gets its entries from the
 // previous version of the share. keepPreviousEntries returns false if the previous version has none.
-func (a *addJob) keepPreviousEntries(ctx context.Context, ordered chan<- treeJob, l disk.UnreadableEntry) (anyKept bool, _ error) {
+func (a *addJob) keepPreviousEntries(ctx context.Context, queue *treeQueue, l disk.UnreadableEntry) (anyKept bool, _ error) {
 	if a.previousListing == nil {
 		var err error
 		a.previousListing, err = a.openPreviousListing()
@@ -102,10 +102,8 @@ func (a *addJob) keepPreviousEntries(ctx context.Context, ordered chan<- treeJob
 		}
 		j := treeJob{entry: disk.WalkEntry{Path: e.Path}, result: make(chan treeResult, 1)}
 		j.result <- r
-		select {
-		case ordered <- j:
-		case <-ctx.Done():
-			return false, ctx.Err()
+		if err := queue.add(ctx, j); err != nil {
+			return false, err
 		}
 	}
 	return len(entries) > 0, nil

@@ -34,7 +34,7 @@ func (fl *Files) examine(ctx context.Context, s *report.Share, r catalog.Record,
 		return err
 	}
 	if s.State != report.StateShared {
-		if now, _, _ := fl.Catalog.ByPath(r.Path); now.Key != r.Key { // it was replaced meanwhile
+		if now, _, _ := fl.Catalog.ByPath(r.Path); now.Key != r.Key || now.ID != r.ID || now.Attrs != r.Attrs { // it was replaced meanwhile
 			return nil
 		}
 	}

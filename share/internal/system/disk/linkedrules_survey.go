@@ -20,7 +20,8 @@ func (w *Walker) findLinkedRules() linkedRules {
 	s.lists = []PatternList{{Dir: s.root, Patterns: w.Exclude}}
 
 	s.readDirsAbove()
-	s.readDir(".", w.above)
+	id, _ := Identify(s.root)
+	s.readDir(".", id, w.above)
 	if w.Inherited.ListPatterns != nil {
 		s.lists = append(s.lists, w.Inherited.ListPatterns()...)
 	}
@@ -63,10 +64,10 @@ func (s *linkSurvey) addLists(dir string, files *patterns, note func(local strin
 	}
 }
 
-// readDir reads a directory of the walk, and those below it that are not left out.
-func (s *linkSurvey) readDir(local string, ignored *patterns) {
+// readDir reads a directory of the walk, and those below it that are not left out. id is its identity.
+func (s *linkSurvey) readDir(local string, id Identity, ignored *patterns) {
 	dir := filepath.Join(s.root, filepath.FromSlash(local))
-	entries := s.listEntries(local, dir)
+	entries := s.listEntries(local, dir, id)
 	s.links.addLinks(dir, entries)
 
 	base := strings.TrimPrefix(local+"/", "./")
@@ -80,15 +81,21 @@ func (s *linkSurvey) readDir(local string, ignored *patterns) {
 	}
 
 	for _, e := range entries {
-		if e.IsDir() && s.enters(base+e.Name(), ignored) {
-			s.readDir(base+e.Name(), ignored)
+		if !e.IsDir() {
+			continue
+		}
+		if id, ok := s.enters(base+e.Name(), ignored); ok {
+			s.readDir(base+e.Name(), id, ignored)
 		}
 	}
 }
 
-func (s *linkSurvey) listEntries(local, dir string) (entries []fs.DirEntry) {
+func (s *linkSurvey) listEntries(local, dir string, id Identity) (entries []fs.DirEntry) {
 	if s.walker.Only == nil {
-		entries, _ = os.ReadDir(dir)
+		entries, err := os.ReadDir(dir)
+		if err == nil {
+			s.walker.surveyed.add(local, dir, id, entries)
+		}
 		return entries
 	}
 
@@ -109,17 +116,17 @@ func listIgnoreFiles(entries []fs.DirEntry) (files []string) {
 	return files
 }
 
-// enters reports whether the walk may enter a directory.
-func (s *linkSurvey) enters(local string, ignored *patterns) bool {
+// enters reports whether the walk may enter a directory, and returns its identity if so.
+func (s *linkSurvey) enters(local string, ignored *patterns) (Identity, bool) {
 	w := &s.walker
 	name := path.Base(local)
 	if w.ctx.Err() != nil || isInternalFileName(name) || (!w.Hidden && isHidden(name)) {
-		return false
+		return Identity{}, false
 	}
 	if (w.Visits != nil && !w.Visits(local)) || w.isExcluded(local, true, ignored) {
-		return false
+		return Identity{}, false
 	}
 
 	id, err := Identify(filepath.Join(s.root, filepath.FromSlash(local)))
-	return err == nil && !w.Skip(local, id, true)
+	return id, err == nil && !w.Skip(local, id, true)
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -84,6 +85,7 @@ type Walker struct {
 	ctx      context.Context // context of Walk
 	linked   linkedDirs
 	through  linkedRules
+	surveyed *surveyedNames
 }
 
 // isExcluded reports whether rules exclude the entry at the path local.
@@ -154,19 +156,19 @@ type UnreadableEntry struct {
 }
 
 // forEachSharedChild calls each() for every entry of the directory dir ("." or "a/b") that belongs to the share, in any
-// order. It stops when each() returns false. It returns the ignore patterns that apply in dir.
-func (w *Walker) forEachSharedChild(dir string, ignored *patterns, each func(WalkEntry) bool) (*patterns, error) {
+// order. It stops when each() returns false. It returns the ignore patterns that apply in dir. seen is as in openDir.
+func (w *Walker) forEachSharedChild(dir string, seen Identity, ignored *patterns, each func(WalkEntry) bool) (*patterns, error) {
 	if w.Enter != nil {
 		w.Enter(dir)
 	}
 	// Looking up names relative to their directory, not to the root, saves opening and closing the directory
 	// for each name.
-	in, err := w.Root.OpenRoot(dir)
+	in, now, err := w.openDir(dir, seen)
 	if err != nil {
 		return nil, err
 	}
 	defer in.Close()
-	names, err := w.readDirNames(in, dir)
+	names, err := w.readDirNames(in, dir, now)
 	if err != nil {
 		return nil, err
 	}
@@ -194,13 +196,6 @@ func (w *Walker) forEachSharedChild(dir string, ignored *patterns, each func(Wal
 
 // errHidden is returned by statInRoot for a file that file managers hide because of its attribute.
 var errHidden = errors.New("hidden")
-
-func (w *Walker) readDirNames(in *os.Root, dir string) ([]string, error) {
-	if w.Only != nil {
-		return w.Only(dir), nil
-	}
-	return ReadNames(in, ".")
-}
 
 // statInRoot follows links, but never out of the root.
 func (w *Walker) statInRoot(in *os.Root, base, name string) (info fs.FileInfo, link bool, err error) {
@@ -342,6 +337,7 @@ func (w *Walker) Walk(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	w.surveyed = &surveyedNames{began: time.Now(), dirs: map[string]cachedNames{}}
 	w.through = w.findLinkedRules()
 
 	err = w.walkDir(".", w.above, []Identity{IdentityOf(info)})
@@ -374,10 +370,11 @@ func (w *Walker) isFatalWalkError(err error) bool {
 // symbolic link to one of them would cause an endless walk.
 func (w *Walker) walkDir(dir string, ignored *patterns, chain []Identity) error {
 	var entries []*WalkEntry // allocated one by one, so that the memory of each is free after its visit
-	ignored, err := w.forEachSharedChild(dir, ignored, func(c WalkEntry) bool {
+	ignored, err := w.forEachSharedChild(dir, chain[len(chain)-1], ignored, func(c WalkEntry) bool {
 		entries = append(entries, &c)
 		return true
 	})
+	delete(w.surveyed.dirs, dir)
 	if err != nil && w.isFatalWalkError(err) {
 		return err
 	}
@@ -509,7 +506,7 @@ func (w *Walker) hasSharedEntry(dir string, ignored *patterns, chain []Identity)
 	quiet := *w
 	quiet.Only = nil
 	quiet.Problem = func(p report.Problem) { problems = append(problems, p) }
-	_, err = quiet.forEachSharedChild(dir, ignored, func(c WalkEntry) bool {
+	_, err = quiet.forEachSharedChild(dir, chain[len(chain)-1], ignored, func(c WalkEntry) bool {
 		// A directory counts as an entry, unless it is a link to a parent directory.
 		found = !c.Dir || !slices.ContainsFunc(chain, IdentityOf(c.Info).SameFile)
 		if !found {

@@ -245,8 +245,8 @@ func TestWalkWarnsOfSpecialFiles(t *testing.T) {
 		}
 		defer root.Close()
 		var warned []string
-		w := &Walker{Root: root, Skip: func(string, Identity, bool) bool { return false }, ctx: t.Context(), Problem: func(p report.Problem) { warned = append(warned, p.String()) }}
-		if _, err := w.forEachSharedChild(".", nil, func(WalkEntry) bool { return true }); err != nil {
+		w := &Walker{Root: root, Skip: func(string, Identity, bool) bool { return false }, ctx: t.Context(), surveyed: &surveyedNames{}, Problem: func(p report.Problem) { warned = append(warned, p.String()) }}
+		if _, err := w.forEachSharedChild(".", Identity{}, nil, func(WalkEntry) bool { return true }); err != nil {
 			t.Fatal(err)
 		}
 		if !slices.Contains(warned, "left out null: it is a device") {
