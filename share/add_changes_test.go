@@ -59,6 +59,7 @@ func describeSharedTree(t *testing.T, l *Library, dir string) sharedTree {
 	if err != nil {
 		t.Fatal(err)
 	}
+	delete(s.Counts, "excluded") // it outlives the exclusions of a share
 	return s
 }
 
