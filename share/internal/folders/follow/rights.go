@@ -3,8 +3,6 @@ package follow
 import (
 	"context"
 	"io/fs"
-	"iter"
-	"math"
 	"os"
 	"path"
 	"slices"
@@ -25,37 +23,6 @@ import (
 type modeChanges struct {
 	earlier *listing.File // nil: unknown
 	now     Version
-}
-
-// listNarrowed yields the attributes of the entries that may give other users fewer rights than before.
-func (c modeChanges) listNarrowed() iter.Seq2[disk.Attrs, error] {
-	if c.earlier == nil {
-		return c.now.Attrs.Attrs()
-	}
-	touched, err := listing.DiffAttrs(c.earlier, c.now.Attrs, math.MaxInt)
-	if err != nil { // the earlier attributes are damaged
-		return c.now.Attrs.Attrs()
-	}
-	return func(yield func(disk.Attrs, error) bool) {
-		earlier := listing.SeekAttrs(c.earlier)
-		now := listing.SeekAttrs(c.now.Attrs)
-		defer earlier.Stop()
-		defer now.Stop()
-		for _, p := range touched {
-			was, is := readMode(earlier, p), readMode(now, p)
-			if was&^is&0o077 != 0 && !yield(disk.Attrs{Path: p, Mode: is}, nil) {
-				return
-			}
-		}
-	}
-}
-
-// readMode returns the mode of an entry. A usual directory has no line in the attributes.
-func readMode(w *listing.AttrsWalk, p names.Path) fs.FileMode {
-	if a := w.Of(p); a.Path != "" {
-		return a.Mode
-	}
-	return disk.UsualDirMode
 }
 
 // takeRights applies u.Modes to the directory. It must be called while u.Targets has all entries of u.Listing.
@@ -107,10 +74,15 @@ func (u *Update) limitEntries(ctx context.Context) error {
 		}
 	}
 	renamed := u.listRenamed()
-	for a, err := range u.Modes.listNarrowed() {
+	for change, err := range listing.ListModeChanges(u.Modes.earlier, u.Modes.now.Attrs) {
 		if err != nil {
 			return err
 		}
+		if !change.IsNarrowed() {
+			continue
+		}
+
+		a := disk.Attrs{Path: change.Path, Mode: change.Mode}
 		local, ok := renamed[a.Path]
 		if !ok {
 			local = string(a.Path)

@@ -70,7 +70,7 @@ type Update struct {
 	links          updateLinks
 	refetchesLinks bool // Record.Refetch at the beginning
 
-	diskModes placing.DiskModes
+	diskModes saving.DiskModes
 	batch     recordBatch
 }
 

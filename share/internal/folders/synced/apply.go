@@ -279,7 +279,7 @@ func (u *update) collectProblem(local string, err error) (fatal error) {
 // explainEntryError returns the error of one entry in words for the user.
 func explainEntryError(root *os.Root, local string, err error) error {
 	switch {
-	case err == nil || errors.Is(err, errLater) || errors.Is(err, inuse.ErrInUse) || errors.Is(err, placing.ErrModeStays):
+	case err == nil || errors.Is(err, errLater) || errors.Is(err, inuse.ErrInUse) || errors.Is(err, saving.ErrModeStays):
 		return err
 	case errors.Is(err, placing.ErrBusy) || errors.Is(err, fs.ErrExist) || errors.Is(err, problems.ErrUnscanned):
 		return problems.ErrUnscanned

@@ -8,10 +8,10 @@ import (
 
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/folders/placing"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/problems"
+	"github.com/p2pshare/p2pshare/share/internal/store/saving"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -27,7 +27,7 @@ type localDisk struct {
 	schedule *schedule
 
 	system    disk.System
-	modes     placing.DiskModes
+	modes     saving.DiskModes
 	dirNames  disk.NameCache            // a scan of the whole folder empties it
 	stignores map[string]parsedStignore // by the local path of its directory
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/excludes"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/state"
 	"github.com/p2pshare/p2pshare/share/internal/shares/watch"
+	"github.com/p2pshare/p2pshare/share/internal/store/saving"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -140,7 +141,7 @@ func (l *loop) updateOnce(ctx context.Context) (err error) {
 	if err != nil {
 		l.schedule.scanAll()
 		l.served.verified = false
-		l.disk.modes = placing.DiskModes{}
+		l.disk.modes = saving.DiskModes{}
 		l.updater.downloads.stop()
 		return err
 	}

@@ -6,17 +6,17 @@ import (
 	"os"
 	"strings"
 
-	"github.com/p2pshare/p2pshare/share/internal/folders/placing"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/modes"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/problems"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/state"
+	"github.com/p2pshare/p2pshare/share/internal/store/saving"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
 // No copy is more open than its original. A copy may be less open, for example because of the umask. So the index gets only
-// what the user has changed of a mode, and not the mode itself. placing.DiskModes applies it to a copy.
+// what the user has changed of a mode, and not the mode itself. saving.DiskModes applies it to a copy.
 
 // recordModes sets the modes in the new record of an entry, and returns the mode that the index gets.
 func (s *scan) recordModes(e *foundFile, now *state.LocalFile) fs.FileMode {
@@ -64,7 +64,7 @@ func (s *scan) enterFolderMode() {
 	entered, agreed := s.disk.describeDisk(s.root).followChmod(s.rootInfo, was, wanted)
 	switch {
 	case s.joining && s.state.Files == 0 && was.DiskMode == 0: // the mode protects nothing yet
-		if placing.FindReadRights(modes.OnDisk(s.rootInfo)&^modes.OfVersion(wanted), true) == 0 {
+		if saving.FindReadRights(modes.OnDisk(s.rootInfo)&^modes.OfVersion(wanted), true) == 0 {
 			agreed = modes.OfVersion(wanted)
 		}
 	case wanted.ID == index.Dir:
@@ -153,8 +153,8 @@ func (u *update) changeMode(p names.Path, local string) error {
 // modeDisk works out what the user has changed of a mode on one disk.
 type modeDisk struct {
 	root     *os.Root
-	hasModes bool               // false on Windows
-	probe    *placing.DiskModes // kept between scans
+	hasModes bool              // false on Windows
+	probe    *saving.DiskModes // kept between scans
 }
 
 // followChmod returns the mode that the index gets for an entry, and the new value of state.LocalFile.Mode. They differ while the
@@ -187,7 +187,7 @@ func (d modeDisk) followChmod(info fs.FileInfo, was state.LocalFile, wanted inde
 	}
 	// The entry was here before the join, or before modes were synced. The more private of the two modes counts.
 	entered = d.limitToDisk(modes.OfVersion(wanted), info)
-	if placing.FindReadRights(now&^entered, isDir) != 0 {
+	if saving.FindReadRights(now&^entered, isDir) != 0 {
 		return entered, now
 	}
 	return entered, entered
@@ -197,7 +197,7 @@ func (d modeDisk) followChmod(info fs.FileInfo, was state.LocalFile, wanted inde
 // on this disk could give them.
 func (d modeDisk) limitToDisk(mode fs.FileMode, info fs.FileInfo) fs.FileMode {
 	now := modes.OnDisk(info)
-	if taken := placing.FindReadRights(mode&^now, info.IsDir()); taken != 0 && d.hasModes && taken&d.probe.Probe(d.root).Usual != 0 {
+	if taken := saving.FindReadRights(mode&^now, info.IsDir()); taken != 0 && d.hasModes && taken&d.probe.Probe(d.root).Usual != 0 {
 		return mode & (now | 0o700)
 	}
 	return mode

@@ -8,9 +8,9 @@ import (
 	"testing/fstest"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/folders/placing"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/state"
+	"github.com/p2pshare/p2pshare/share/internal/store/saving"
 )
 
 // A rename takes the mode from the record, and may come before the update has looked at it.
@@ -20,7 +20,7 @@ func TestRecordOfAnEditedPrivateCopyIsPrivate(t *testing.T) {
 		t.Fatal(err)
 	}
 	l := newTestLoop(t, "")
-	l.disk.modes = placing.DiskModes{Probed: true, Usual: 0o755}
+	l.disk.modes = saving.DiskModes{Probed: true, Usual: 0o755}
 	s := &scan{scanner: l.scanner, state: l.store.state}
 	template := content.Root([]byte("template"))
 	s.state.Enter("key", index.Version{ID: template, Mode: 0o644})
