@@ -63,6 +63,9 @@ type Got struct {
 	Sources      []SourceStat  `json:"sources"`           // sources of the download, most bytes first
 	Corrupt      []peer.ID     `json:"corrupt,omitempty"` // peers that sent wrong data; they are not used any more, unless they only described the changes in a file wrongly
 
+	// number of files that were not read, because they are unchanged since an earlier download has verified them
+	Unread int64 `json:"unread,omitempty"`
+
 	// bytes that came over the network, after compression and with hashes and framing; left out: none, or not known
 	BytesReceived int64 `json:"bytes_received,omitempty"`
 

@@ -116,6 +116,8 @@ func (c *Console) briefDownloadLine(d *api.Done, where string) string {
 	switch {
 	case d.Edited.Count > 0:
 		return line + exceptForEdits
+	case d.Unread > 0:
+		return line + describeUnread(d)
 	case c.verified != nil:
 		*c.verified++
 		return line
@@ -124,3 +126,13 @@ func (c *Console) briefDownloadLine(d *api.Done, where string) string {
 	}
 	return line + ", every byte verified"
 }
+
+// describeUnread says which files of an update were verified now.
+func describeUnread(d *api.Done) string {
+	if d.Unread >= d.Files {
+		return "; the content is " + unchangedSinceVerified
+	}
+	return "; " + human.Plural(int(d.Files-d.Unread), "file") + " verified, and the rest is " + unchangedSinceVerified
+}
+
+const unchangedSinceVerified = "unchanged since it was verified"

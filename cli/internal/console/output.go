@@ -183,6 +183,13 @@ func hasSavedTraffic(d *api.Done) bool {
 const exceptForEdits = ", except for your edits"
 
 func downloadLine(d *api.Done, where string) string {
+	if d.Unread > 0 && d.Edited.Count == 0 {
+		return describeDownload(d, where) + describeUnread(d)
+	}
+	return describeDownload(d, where)
+}
+
+func describeDownload(d *api.Done, where string) string {
 	if d.Already {
 		return "have      " + where + "  " + human.ContentSize(d.Kind, d.Size, d.Files) + ": the same bytes were here already"
 	}

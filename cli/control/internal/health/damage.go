@@ -132,7 +132,7 @@ func (p *Peer) examineActivity() []api.Finding {
 const folderDepthMax = 3
 
 // contentFolders have up to millions of files, which are checked by their hashes, and never set aside.
-var contentFolders = []string{"store", "cache", "listings"}
+var contentFolders = []string{"store", "cache", "listings", "saved"}
 
 // findSetAsideFiles reports each file in the data directory and its folders that osfile.SetAside has renamed.
 func findSetAsideFiles(home string) (findings []api.Finding) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/lookup/resolve"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/listing"
 	"github.com/p2pshare/p2pshare/share/internal/store/saving"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
@@ -34,7 +35,13 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 	}
 
 	// A new directory needs the versions only at its end, so its first file does not wait for them.
-	awaitFiles := sync.OnceValues(t.FileVersions)
+	awaitFiles := sync.OnceValues(func() (catalog.FileVersions, error) {
+		if t.IsUntouched() {
+			saved, _ := d.Catalog.Saved(at.path) // without a record, the directory is only completed
+			return saved.Files, nil
+		}
+		return t.FileVersions()
+	})
 	var reading sync.WaitGroup
 	reading.Go(func() { awaitFiles() }) // the next call returns the same result
 	defer reading.Wait()
@@ -42,7 +49,8 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 	// The attributes are downloaded before the files, because the catalog records the modification time of each
 	// saved file, which must not change later.
 	t.ID = c.ID
-	t.Attrs, err = d.Kind.FetchAttrs(ctx, c, nil)
+	checked, _ := d.earlierAttrs()
+	t.Attrs, err = d.Kind.FetchAttrs(ctx, c, checked)
 	if err != nil {
 		return err
 	}
@@ -61,13 +69,14 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 		got.Path = at.typed
 	}
 
-	f := &folder{Download: d, tree: t, at: at, origin: d.describeOrigin(c, d.options.Path), awaitFiles: awaitFiles}
+	f := &folder{Download: d, tree: t, content: c, list: list, at: at, origin: d.describeOrigin(c, d.options.Path), awaitFiles: awaitFiles}
 	err = f.saveTree(ctx)
 	got.Size = t.Size // without the files behind links
 	if err != nil {
 		return err
 	}
 	f.recordEnd(t.Problems.Count == 0 && len(d.options.Include) == 0)
+	t.StoreNotes(ctx, d.Catalog, d.attrsID) // after an error, the next download reads the files
 	f.addDifferencesToResult(got)
 	t.NoteDifferences()
 	got.Already = t.WasComplete() && got.Edited.Count == 0
@@ -89,16 +98,32 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 	if !willReshare {
 		return nil
 	}
+	return f.reshareTree(ctx, *got)
+}
+
+// reshareTree enters the saved directory into the catalog.
+func (f *folder) reshareTree(ctx context.Context, got Got) error {
+	t := f.tree
+	r := f.NewRecord(f.content, got)
+	if !t.IsRevision() {
+		f.revision = nil
+	}
+	if t.IsRevision() && f.revision == nil { // the user has just removed the share of an untouched copy
+		return nil
+	}
+	if f.revision != nil && (f.revision.share.Own || f.revision.share.ID == r.ID) { // the share keeps its listing
+		return f.reshareCopy(r, len(t.RevisedFiles()) > 0, t.RevisedFiles())
+	}
+
 	attrs, rest, err := t.Keep(ctx)
 	if err != nil {
 		return err
 	}
-	r := d.NewRecord(c, *got)
 	r.Key = t.Key
 	r.Attrs = attrs
 	r.Size += t.LinkedSize
 	r.LinkedSize = t.LinkedSize
-	return d.reshareCopy(r, !got.Already, rest)
+	return f.reshareCopy(r, !got.Already, rest)
 }
 
 // isInsideCopy reports whether the target is inside options.Target, which seems to be an earlier copy without a record. A
@@ -148,6 +173,7 @@ func (d *Download) fetchAttrsByID(ctx context.Context, id content.ID, checked *l
 		err = checkAttrs(f, checked)
 	}
 	if err == nil {
+		d.attrsID = id
 		return f, nil
 	}
 	f.Discard()
@@ -177,8 +203,8 @@ func (d *Download) downloadAttrs(ctx context.Context, id content.ID, f *listing.
 	if d.onlyAttrsOf != "" {
 		return (&listing.Download{Fetch: whole, File: arriving}).CopyAttrsOf(ctx, d.onlyAttrsOf, f)
 	}
-	_, err = whole.Run(ctx)
-	return err
+	old, oldID := d.earlierAttrs()
+	return f.RunAsUpdate(ctx, whole, old, oldID)
 }
 
 func checkAttrs(f, checked *listing.File) error {

@@ -125,6 +125,11 @@ type Download struct {
 	share     wire.ShareRef     // what the download names to its sources; zero before it has found its content
 	candidate resolve.Candidate // that content
 
+	noted    *saving.Earlier // of the existing directory at the target; may be nil
+	notedAt  time.Time       // when its scan began
+	revision *revision       // nil: the download gets a new share
+	attrsID  content.ID      // of the attributes that fetchAttrsByID has returned
+
 	renamedNote   string // for the user, if the download succeeds: it has another name than its content
 	recordedPath  string // target.path of the last target; empty: none was opened
 	outdatedShare string // path of a share of the user whose files the download changes, and which is not watched
@@ -264,6 +269,9 @@ func (d *Download) findAndDownload(ctx context.Context) (got Got, err error) {
 		return got, err
 	}
 
+	d.scanDuringSearch(ctx)
+	defer d.endUpdate()
+
 	c, err := d.Kind.FindContent(ctx)
 	if err != nil {
 		return got, err
@@ -330,6 +338,10 @@ func (d *Download) downloadDir(ctx context.Context, c resolve.Candidate) (Got, e
 		return got, err
 	}
 	defer list.Discard()
+
+	d.revision = nil
+	d.beginUpdate(ctx, c)
+	defer d.endUpdate()
 
 	e, err := d.Kind.FetchListing(ctx, c.ID, list)
 	if err != nil {

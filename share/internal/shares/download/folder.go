@@ -12,6 +12,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/internal/lookup/resolve"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/store/listing"
 	"github.com/p2pshare/p2pshare/share/internal/store/saving"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -22,9 +23,11 @@ import (
 // saved. The rules are in saving/verdict.go and ownshares.go.
 type folder struct {
 	*Download
-	tree   *saving.Tree
-	at     target
-	origin catalog.CopyOf
+	tree    *saving.Tree
+	content resolve.Candidate
+	list    *listing.File
+	at      target
+	origin  catalog.CopyOf
 
 	awaitFiles func() (catalog.FileVersions, error) // returns the result of Tree.FileVersions
 	files      catalog.FileVersions                 // of the download, with its links; set by loadVersions
@@ -90,21 +93,22 @@ func (f *folder) findRecord(path string) (catalog.SavedDir, bool) {
 
 // reviewExisting implements saving.Tree.Review. After an error, nothing has changed.
 func (f *folder) reviewExisting(ctx context.Context) (plan saving.Plan, err error) {
+	if err := f.openEarlier(ctx, f.at.path); err != nil {
+		return plan, err
+	}
+	f.planRevision()
 	if err := f.loadVersions(); err != nil {
 		return plan, err
 	}
 
 	saved, recorded := f.findRecord(f.at.path)
 	known := catalog.MergeVersions(saved.Files, saved.Others)
-	found, err := f.tree.Compare(ctx, known, saved.Found, f.options.Force)
+	found, err := f.tree.Compare(ctx, f.noted, known, saved.Found, f.options.Force)
 	if err != nil {
 		return plan, err
 	}
 	visibleExtra := ""
-	for local, err := range f.tree.ExtraFiles(ctx, f.files) {
-		if err != nil {
-			return plan, err
-		}
+	for local := range f.tree.ExtraFiles(f.files) {
 		f.extra.Add(local)
 		if !saving.IsHidden(local) {
 			visibleExtra = cmp.Or(visibleExtra, local)
@@ -132,6 +136,9 @@ func (f *folder) reviewExisting(ctx context.Context) (plan saving.Plan, err erro
 		plan.Edited = found.Different
 	case saving.FolderForced:
 		plan.ReplaceAll = true
+	}
+	if recorded {
+		plan.IsSaved = func(p names.Path) bool { return known.HasPath(p) && !saved.Found.HasPath(p) }
 	}
 	planned := f.describeChange(found, facts)
 	if err := f.checkOwnShares(f.at.path, f.origin.ID, planned); err != nil {
@@ -267,6 +274,9 @@ func (f *folder) putRecord(record catalog.SavedDir) {
 	if len(f.found) > 0 {
 		record.Found = f.found.AlsoIn(catalog.MergeVersions(record.Files, record.Others))
 	}
+	if stored, _ := f.Catalog.Saved(record.Path); stored.Equal(record) {
+		return
+	}
 	if err := f.Catalog.PutSaved(record); err != nil {
 		f.Meter.Note("later downloads will not recognize this copy: %s", names.Escape(err.Error()))
 	}
@@ -278,6 +288,7 @@ func (f *folder) addDifferencesToResult(got *Got) {
 		got.Edited.Add(local)
 	}
 	got.Extra = f.extra
+	got.Unread = f.tree.Unread.Load()
 	dir, locals := f.tree.SetAside()
 	for _, local := range locals {
 		got.SetAside.Add(local)

@@ -335,3 +335,5 @@ func TestWatchedMirrorTakesNoPrivateVersion(t *testing.T) {
 	bob.mustBeOffered("dist (2)", ann, "dist", share.GetOptions{})
 	bob.mustHave("dist", "a=1 b=2")
 }
+
+func (p person) asPeers() []peer.AddrInfo { return []peer.AddrInfo{p.AddrInfo()} }

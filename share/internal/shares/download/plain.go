@@ -148,6 +148,7 @@ func (p PlainKind) saveFileWithAttrs(ctx context.Context, c resolve.Candidate, a
 		Attrs:        attrs,
 		KeepReplaced: p.keepsReplaced,
 	}
+	p.trustVerifiedFile(f, at.path)
 	if err := p.saveFileAt(ctx, f, at, c); err != nil {
 		return p.offerOtherName(err, at.typed, nil)
 	}
@@ -169,9 +170,10 @@ func (p PlainKind) saveFileWithAttrs(ctx context.Context, c resolve.Candidate, a
 
 	got.Size = f.Size
 	got.Already = f.Already
-	if !f.Already {
-		p.Catalog.PutSavedFile(at.path, c.ID) // after an error, the file counts as the user's, which is the safe side
+	if f.IsUnread {
+		got.Unread = 1
 	}
+	p.recordSingleFile(f, at.path)
 	if c.Size >= 0 && c.Name != "" && c.Size != f.Size {
 		p.Meter.Note("the manifest gives a size of %d bytes, but the content has %d", c.Size, f.Size)
 	}
@@ -225,7 +227,8 @@ func (p PlainKind) FetchListing(ctx context.Context, id content.ID, f *listing.F
 	whole := &fetch.Fetch{Sources: p.sources, Meter: p.Meter, ID: id, Size: -1, Sink: listing.Sink{File: f}}
 	file, err := p.findSelectedFile(ctx, (&listing.Download{Fetch: whole, File: f}).Find)
 	if file == nil && err == nil {
-		_, err = whole.Run(ctx)
+		old, oldID := p.earlierListing()
+		err = f.RunAsUpdate(ctx, whole, old, oldID)
 	}
 	return file, err
 }
@@ -250,7 +253,7 @@ func (d *Download) findSelectedFile(ctx context.Context, find func(context.Conte
 }
 
 func (p PlainKind) SaveDir(ctx context.Context, c resolve.Candidate, list *listing.File, got *Got) error {
-	t, err := saving.Survey(p.NewJob(), list, p.options.Path, p.options.Include)
+	t, err := p.surveyUnlessUntouched(c, list)
 	if err != nil {
 		return err
 	}

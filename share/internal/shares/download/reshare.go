@@ -182,6 +182,10 @@ func (d *Download) addToCatalog(r catalog.Record, wrote bool, rest []catalog.Has
 	switch {
 	case err != nil:
 		return false, err
+	case d.revision != nil && (old.Key != d.revision.share.Key || old.ID != d.revision.share.ID): // it has changed during the download
+		return false, nil
+	case d.revision != nil && !shared && !old.Own:
+		return false, d.reviseShare(old, r, rest)
 	case shared && wrote:
 		return false, d.Catalog.UpdateSavedFiles(old.Key, r.Key, rest)
 	case !shared && !old.Own && r.Name != "": // without a valid name, nothing can be published

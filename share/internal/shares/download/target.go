@@ -35,7 +35,16 @@ type target struct {
 
 // chooseAndOpenTarget decides where the content is saved, and opens the directory above it. The target may be
 // inside a watched share. Until the target is closed, that share applies d.Scope to the files that arrive.
-func (d *Download) chooseAndOpenTarget(name names.Name, id content.ID, kind names.Kind) (at target, err error) {
+func (d *Download) chooseAndOpenTarget(name names.Name, id content.ID, kind names.Kind) (target, error) {
+	at, parent, err := d.chooseTarget(name, id, kind)
+	if err != nil {
+		return at, err
+	}
+	return d.placeTarget(at, parent), nil
+}
+
+// chooseTarget returns the names of the target, and the directory above it, which the caller closes.
+func (d *Download) chooseTarget(name names.Name, id content.ID, kind names.Kind) (at target, parent *os.Root, err error) {
 	at.name = name
 	name = cmp.Or(name, names.Name(id.Hex()))
 	spelled := name
@@ -52,11 +61,11 @@ func (d *Download) chooseAndOpenTarget(name names.Name, id content.ID, kind name
 	}
 	dir, err = filepath.Abs(dir)
 	if err != nil {
-		return at, err
+		return at, nil, err
 	}
 	root, err := d.openTargetParent(dir)
 	if err != nil {
-		return at, err
+		return at, nil, err
 	}
 	if at.base == "" {
 		at.base = d.localName(name, root)
@@ -64,7 +73,7 @@ func (d *Download) chooseAndOpenTarget(name names.Name, id content.ID, kind name
 			d.renamedNote = fmt.Sprintf("%s was saved as %s", names.Escape(string(spelled)), names.Escape(at.base))
 		}
 	}
-	return d.placeTarget(at, root), nil
+	return at, root, nil
 }
 
 func (d *Download) openTargetParent(dir string) (*os.Root, error) {

@@ -120,6 +120,7 @@ func (c *Catalog) UpdateFile(f File) error { return c.UpdateFileIf(f, f.ID) }
 
 // UpdateFileIf changes the record of a file if it still has this content ID.
 func (c *Catalog) UpdateFileIf(f File, id content.ID) error {
+	rot := findRot(f)
 	return c.db.Update(func(tx *bbolt.Tx) error {
 		k := append(f.Share.Bytes(), f.Path...)
 		v := tx.Bucket(bucketFiles).Get(k)
@@ -130,7 +131,7 @@ func (c *Catalog) UpdateFileIf(f File, id content.ID) error {
 		if err != nil || was.ID != id {
 			return err
 		}
-		return errors.Join(tx.Bucket(bucketFiles).Put(k, f.FileRecord.encode()), updateInodeIndex(tx, was.Identity, f))
+		return errors.Join(tx.Bucket(bucketFiles).Put(k, f.FileRecord.encode()), updateInodeIndex(tx, was.Identity, f), putRot(tx, rot))
 	})
 }
 

@@ -2,8 +2,11 @@ package catalog
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
+	"encoding/binary"
 	"encoding/json"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -51,6 +54,12 @@ type SavedDir struct {
 	Found  FileVersions `json:"-"` // those of both that were there before a download wanted them, and so may be the user's
 }
 
+// Equal reports whether two records are the same.
+func (d SavedDir) Equal(other SavedDir) bool {
+	hasSameFiles := slices.Equal(d.Files, other.Files) && slices.Equal(d.Others, other.Others) && slices.Equal(d.Found, other.Found)
+	return d.CopyOf == other.CopyOf && d.Path == other.Path && d.Born == other.Born && hasSameFiles
+}
+
 type savedHead struct {
 	SavedDir
 	FileCount  int `json:"file_count"`
@@ -69,9 +78,16 @@ func NewFileVersion(path names.Path, id content.ID) (v FileVersion) {
 	return v
 }
 
-func compareVersions(a, b FileVersion) int { return bytes.Compare(a[:], b[:]) }
+func compareVersions(a, b FileVersion) int {
+	if byPath := comparePaths(a, b); byPath != 0 {
+		return byPath
+	}
+	return bytes.Compare(a[:], b[:])
+}
 
-func comparePaths(a, b FileVersion) int { return bytes.Compare(a[:pathHashLen], b[:pathHashLen]) }
+func comparePaths(a, b FileVersion) int {
+	return cmp.Compare(binary.BigEndian.Uint64(a[:]), binary.BigEndian.Uint64(b[:]))
+}
 
 // FileVersions is a sorted set. MergeVersions makes one.
 type FileVersions []FileVersion
@@ -83,7 +99,11 @@ func MergeVersions(lists ...[]FileVersion) FileVersions {
 }
 
 func (vs FileVersions) Has(path names.Path, id content.ID) bool {
-	_, found := slices.BinarySearchFunc(vs, NewFileVersion(path, id), compareVersions)
+	return vs.HasVersion(NewFileVersion(path, id))
+}
+
+func (vs FileVersions) HasVersion(v FileVersion) bool {
+	_, found := slices.BinarySearchFunc(vs, v, compareVersions)
 	return found
 }
 
@@ -111,6 +131,19 @@ func (vs FileVersions) AlsoIn(other FileVersions) FileVersions {
 	})
 }
 
+// CountAlsoIn returns how many of the versions other has too.
+func (vs FileVersions) CountAlsoIn(other FileVersions) (count int) {
+	for _, v := range vs {
+		for len(other) > 0 && compareVersions(other[0], v) < 0 {
+			other = other[1:]
+		}
+		if len(other) > 0 && other[0] == v {
+			count++
+		}
+	}
+	return count
+}
+
 // CountContentsIn returns how many of the files have a content that other has too, under any path.
 func (vs FileVersions) CountContentsIn(other FileVersions) (count int) {
 	type contentPrefix [len(FileVersion{}) - pathHashLen]byte
@@ -136,7 +169,12 @@ func (c *Catalog) PutSaved(dir SavedDir) error {
 	for _, v := range slices.Concat(dir.Files, dir.Others, dir.Found) {
 		value = append(value, v[:]...)
 	}
-	return c.putByHash(bucketSaved, dir.Path, value, c.findDeletedDirs(hashPath(dir.Path)))
+
+	deleted := c.findDeletedDirs(hashPath(dir.Path))
+	for _, other := range slices.Concat(deleted, c.listEntrySpellings(dir.Path)[1:]) {
+		os.RemoveAll(c.NotesOf(other)) // after an error, they only take space
+	}
+	return c.putByHash(dir.Path, deleted, hashedRecord{bucketSaved, value})
 }
 
 func hashPath(path string) []byte {
@@ -144,23 +182,31 @@ func hashPath(path string) []byte {
 	return digest[:]
 }
 
-// putByHash stores the record of path in place of those of its other spellings, and deletes those of the paths in deleted.
-func (c *Catalog) putByHash(bucket []byte, path string, value []byte, deleted []string) error {
+// hashedRecord is the value that a bucket has for a path.
+type hashedRecord struct{ bucket, value []byte }
+
+// putByHash stores the records of path in place of those of its other spellings, and deletes those of the paths in deleted.
+func (c *Catalog) putByHash(path string, deleted []string, records ...hashedRecord) error {
 	if err := c.rememberSpellings(c.Spellings.FindAlias(path)); err != nil {
 		return err
 	}
 
 	return c.db.Update(func(tx *bbolt.Tx) error {
-		b, err := tx.CreateBucketIfNotExists(bucket)
-		if err != nil {
-			return err
-		}
-		for _, other := range slices.Concat(deleted, c.listEntrySpellings(path)[1:]) {
-			if err := deleteCounted(b, hashPath(other)); err != nil {
+		for _, r := range records {
+			b, err := tx.CreateBucketIfNotExists(r.bucket)
+			if err != nil {
+				return err
+			}
+			for _, other := range slices.Concat(deleted, c.listEntrySpellings(path)[1:]) {
+				if err := deleteCounted(b, hashPath(other)); err != nil {
+					return err
+				}
+			}
+			if err := putCounted(b, hashPath(path), r.value); err != nil {
 				return err
 			}
 		}
-		return putCounted(b, hashPath(path), value)
+		return nil
 	})
 }
 
@@ -223,7 +269,7 @@ func (c *Catalog) Saved(path string) (dir SavedDir, ok bool) {
 
 // PutSavedFile records the content of a single file that a download has written.
 func (c *Catalog) PutSavedFile(path string, id content.ID) error {
-	return c.putByHash(bucketFetched, path, id[:], nil)
+	return c.putByHash(path, nil, hashedRecord{bucketFetched, id[:]})
 }
 
 // SavedFile returns the content that PutSavedFile has recorded. It is zero if there is no readable record.

@@ -42,6 +42,11 @@ func (t *Tree) run(ctx context.Context) error {
 		return InTheWay(fmt.Sprintf("%s is %s, but a folder is needed there", names.Escape(t.Target), disk.DescribeMode(info.Mode())))
 	}
 	t.inPlace = true
+	if t.IsUntouched() {
+		_, err := t.Review(ctx)
+		return err
+	}
+
 	isNew := err != nil
 	root, err := t.openOrCreateTargetDir()
 	if err != nil {
@@ -59,12 +64,19 @@ func (t *Tree) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := t.followModes(ctx); err != nil { // first, so that no new file is open to more users than its original
+		return err
+	}
 	if err := t.applyPlanToLinks(); err != nil {
+		return err
+	}
+	if err := t.removeDisplaced(); err != nil {
 		return err
 	}
 	if err := t.saveFilesIntoDir(ctx, root); err != nil {
 		return err
 	}
+
 	t.job.Meter.Phase(report.PhaseWriting)
 	if isNew {
 		if err := disk.SyncRoot(t.parent, "."); err != nil {
@@ -193,6 +205,14 @@ func (t *Tree) NoteDifferences() {
 
 // WasComplete reports whether the directory was complete before the download.
 func (t *Tree) WasComplete() bool { return t.written == 0 && t.inPlace }
+
+// IsRevision reports whether Save has recorded only some files; see Revised.
+func (t *Tree) IsRevision() bool {
+	return t.IsUntouched() || (t.Revised != nil && t.isNarrowed())
+}
+
+// RevisedFiles returns those files.
+func (t *Tree) RevisedFiles() []catalog.HashedFile { return t.batch }
 
 // Keep stores the listing and the attributes of a saved directory. It returns the attributes' ID and the
 // files that still have to be added to the catalog.

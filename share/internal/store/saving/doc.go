@@ -8,5 +8,6 @@
 // and sealed.go decrypts files that other peers store without being able to read them. seeding.go and
 // oldversion.go take data from other files on this machine. In a directory that exists already,
 // existing.go compares the files, verdict.go decides what may change, and replace.go keeps the replaced files.
-// links.go makes symbolic links, after all files.
+// unchanged.go leaves out the files whose proofs (proofs.go) a scan (scan.go) has confirmed, with the notes in earlier.go.
+// kinds.go and modes.go follow the publisher's other changes. links.go makes symbolic links, after all files.
 package saving

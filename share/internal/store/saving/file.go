@@ -47,6 +47,10 @@ type File struct {
 	// KeepReplaced sets aside the file that is replaced. It needs CheckReplace.
 	KeepReplaced bool
 
+	// IsVerified, if set, reports whether an existing file with this identity need not be read.
+	IsVerified func(disk.Identity) bool
+
+	IsUnread   bool   // after Run: IsVerified has returned true
 	Already    bool   // after Run: the file already existed
 	SetAsideIn string // after Run: path in Root of the directory with the replaced file; empty: none was kept
 
@@ -93,7 +97,10 @@ func (s *File) adoptOrCheckTarget(ctx context.Context) (same bool, err error) {
 
 	sizeFits := s.Size < 0 || s.Size == info.Size()
 	if info.Mode().IsRegular() && sizeFits {
-		if same, err := s.adoptTargetIfEqual(ctx, info); same || err != nil {
+		if s.adoptTargetIfVerified() {
+			return true, nil
+		}
+		if same, err := s.adoptTargetIfEqual(ctx); same || err != nil {
 			return same, err
 		}
 	}
@@ -125,8 +132,24 @@ func statTarget(root *os.Root, name string) (fs.FileInfo, error) {
 	return info, nil
 }
 
-func (s *File) adoptTargetIfEqual(ctx context.Context, info fs.FileInfo) (bool, error) {
-	f, _, err := disk.OpenShared(func(flag int) (*os.File, error) { return s.Root.OpenFile(s.Name, flag, 0) })
+func (s *File) adoptTargetIfVerified() bool {
+	if s.IsVerified == nil {
+		return false
+	}
+	info, err := disk.LstatIn(s.Root, s.Name)
+	if err != nil || !s.IsVerified(disk.IdentityOf(info)) {
+		return false
+	}
+
+	s.IsUnread = true
+	s.Already = true
+	s.Size = info.Size()
+	s.identity = disk.IdentityOf(info)
+	return true
+}
+
+func (s *File) adoptTargetIfEqual(ctx context.Context) (bool, error) {
+	f, info, err := disk.OpenShared(func(flag int) (*os.File, error) { return s.Root.OpenFile(s.Name, flag, 0) })
 	if errors.Is(err, fs.ErrPermission) && s.Replace {
 		return false, nil // the existing file may be replaced, whatever it contains
 	}
@@ -139,7 +162,7 @@ func (s *File) adoptTargetIfEqual(ctx context.Context, info fs.FileInfo) (bool, 
 		disk.DropFromCache(f)
 	}
 	s.Meter.Begin(report.PhaseVerifying, info.Size())
-	start := time.Now()
+	settled := disk.IdentityOf(info).SettledInPlace(disk.HasWriter(f), time.Now())
 	id, o, err := disk.Hash(ctx, f, info.Size(), true, func(n int) { s.Meter.Add(int64(n)) })
 	isUnreadable := errors.Is(err, errno.DiskError) // on Linux, reading may fail after the disk has refused a write
 	if errors.Is(err, report.ErrModified) || (isUnreadable && s.Replace) {
@@ -155,7 +178,7 @@ func (s *File) adoptTargetIfEqual(ctx context.Context, info fs.FileInfo) (bool, 
 
 	s.Already = true
 	s.Size = info.Size()
-	s.identity = disk.IdentityOf(info).Settled(start)
+	s.identity = settled
 	s.outboard = o
 	if s.tree != nil && !s.tree.inPlace { // an earlier download has saved the file, and not the user
 		s.serveSaved()

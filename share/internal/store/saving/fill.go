@@ -22,7 +22,8 @@ import (
 )
 
 func (t *Tree) saveFilesIntoDir(ctx context.Context, root *os.Root) error {
-	if t.job.Catalog != nil && len(t.plan.Edited) == 0 { // a directory with edits is not re-shared
+	if t.isRecording() && !t.IsRevision() {
+		t.evidence.visitsAll = true
 		key, err := t.job.Catalog.Begin(t.Target)
 		if err = disk.NoSpace(err); err != nil && !errors.Is(err, report.ErrNoSpace) {
 			return err
@@ -31,6 +32,9 @@ func (t *Tree) saveFilesIntoDir(ctx context.Context, root *os.Root) error {
 		t.Unrecorded = err != nil
 	}
 	t.job.Meter.Begin(report.PhaseVerifying, t.Size)
+	if t.isNarrowed() {
+		t.job.Meter.Held(t.evidence.skippedBytes)
+	}
 	t.records = make(chan []catalog.HashedFile) // unbuffered, so that saving waits if a batch is full before the previous one was written
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
@@ -59,6 +63,9 @@ func (t *Tree) saveFilesIntoDir(ctx context.Context, root *os.Root) error {
 	}
 	return err
 }
+
+// isRecording reports whether the catalog gets the saved files. A directory with edits is not re-shared.
+func (t *Tree) isRecording() bool { return t.job.Catalog != nil && len(t.plan.Edited) == 0 }
 
 func (t *Tree) saveFilesAndLinks(ctx context.Context, root *os.Root) error {
 	if err := newFiller(t, root, false).run(ctx); err != nil {
@@ -93,6 +100,9 @@ func (t *Tree) recordSavedFile(ctx context.Context, local string, f catalog.Hash
 	if !existed {
 		t.disk.MarkChanged(path.Dir(local))
 	}
+
+	t.proveFile(local, f.Record, existed)
+
 	t.mu.Lock()
 	if !existed {
 		t.written++
@@ -101,7 +111,7 @@ func (t *Tree) recordSavedFile(ctx context.Context, local string, f catalog.Hash
 	if len(aliases) > 0 {
 		t.links.saved[local] = true
 	}
-	if t.Key == 0 {
+	if t.Key == 0 && !t.IsRevision() {
 		t.mu.Unlock()
 		return nil
 	}
@@ -111,7 +121,7 @@ func (t *Tree) recordSavedFile(ctx context.Context, local string, f catalog.Hash
 		t.batch = append(t.batch, catalog.HashedFile{Path: filepath.Join(t.Target, filepath.FromSlash(alias)), Record: f.Record})
 	}
 	var full []catalog.HashedFile
-	if len(t.batch) >= catalog.BatchMax {
+	if len(t.batch) >= catalog.BatchMax && t.Key != 0 {
 		full, t.batch = t.batch, nil
 	}
 	t.mu.Unlock()
@@ -201,7 +211,7 @@ func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) er
 		})
 		return nil
 	}
-	attrs := listing.WalkAttrs(f.tree.Attrs)
+	attrs := f.tree.openAttrs()
 	defer attrs.Stop()
 	// modes returns a function that looks up the mode of a directory above the entry p. The function counts
 	// levels instead of comparing names, because names may differ on this disk.
@@ -218,7 +228,7 @@ func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) er
 			return attrs.DirMode(names.Path(above))
 		}
 	}
-	err := f.tree.forEachWantedEntry(func(e names.Entry, local string) error {
+	err := f.tree.forEachPendingEntry(func(e names.Entry, local string) error {
 		own := attrs.Of(e.Path)
 		if f.tree.IsOwnerOnly {
 			own = disk.OwnerOnly
@@ -240,6 +250,7 @@ func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) er
 			if err := f.made.makeAll(local, modes(e.Path, local)); err != nil && !leadsToDir(f.root, local) {
 				return f.tree.skipFileOrFail(e, err)
 			}
+			f.tree.evidence.add(newProof(local, proofOfDir, content.ID{}, disk.Identity{}))
 			return nil
 		}
 		if f.tree.plan.isEdited(local) {
@@ -253,6 +264,9 @@ func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) er
 			return ctx.Err()
 		}
 		file := &fetch.SmallFile{Entry: e, Local: local, Twin: twin, Attrs: own}
+		if h, ok := f.tree.findVerifiedFile(e, local); ok {
+			return f.finishExistingFile(ctx, file, h)
+		}
 		if err := f.made.makeAll(path.Dir(local), modes(e.Path, local)); err != nil {
 			return f.adoptOrSkipFile(ctx, file, err)
 		}
@@ -269,6 +283,22 @@ func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) er
 		return err
 	}
 	return flush()
+}
+
+func (t *Tree) openAttrs() listing.AttrsFinder {
+	if t.isNarrowed() {
+		return listing.SearchAttrs(t.Attrs)
+	}
+	return listing.WalkAttrs(t.Attrs)
+}
+
+// finishExistingFile records a file that had the wanted content already.
+func (f *filler) finishExistingFile(ctx context.Context, file *fetch.SmallFile, h catalog.HashedFile) error {
+	if f.tree.evidence.hasPartials() {
+		removeAbandonedPartial(f.root, file.Local)
+	}
+	f.tree.job.Meter.Held(h.Record.Identity.Size)
+	return f.finishFile(ctx, file, h, true)
 }
 
 // adoptOrSkipFile handles a file whose directory can't be made. If a link of the user is in its place, the file may be behind it.
@@ -362,11 +392,7 @@ func (f *filler) recordIfComplete(ctx context.Context, file *fetch.SmallFile) (c
 	if err != nil || !same {
 		return false, err
 	}
-	if f.tree.inPlace {
-		removeAbandonedPartial(f.root, file.Local)
-	}
-	f.tree.job.Meter.Held(s.Size)
-	return true, f.finishFile(ctx, file, s.Hashed(""), true)
+	return true, f.finishExistingFile(ctx, file, s.Hashed(""))
 }
 
 func (f *filler) saveEmptyFile(ctx context.Context, dir *disk.OpenDir, file *fetch.SmallFile) error {

@@ -121,6 +121,7 @@ func (t *Tree) makeLinks(ctx context.Context) error {
 			err = &saveError{names.Escape(l.Path), err.Error(), err}
 		}
 		if err == nil {
+			t.evidence.add(newLinkProof(l))
 			continue
 		}
 		if err := t.skipFileOrFail(names.Entry{Path: names.Path(path.Join(string(t.sub), l.Path))}, err); err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/names"
 )
 
 // Plan says what a download may do to the files of an existing directory. With the zero value, it only adds files.
@@ -20,6 +21,8 @@ type Plan struct {
 	KeepOutdated bool                     // set them aside too
 	Edited       []string                 // sorted local paths of files that stay as they are
 	ReplaceAll   bool                     // replace any file with other content
+	// IsSaved reports whether a download has written the file at a path of the wanted part. If it is nil, no mode is changed.
+	IsSaved func(names.Path) bool
 }
 
 func (p *Plan) mayReplace(local string) bool {

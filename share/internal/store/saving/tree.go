@@ -32,10 +32,14 @@ type Tree struct {
 	SkipBad     bool          // FillStore reports files that can't be saved in Problems, and saves the others
 	// Review is called by Save before it writes into an existing directory. An error ends Save. Set it before Save.
 	Review func(context.Context) (Plan, error)
+	// Revised is set by Review if the catalog has a share of the directory. It has the entries that need new records even if they are
+	// unchanged. Save then records only those and the files that it has read or written, unless they are too many; see IsRevision.
+	Revised map[names.Path]bool
 
 	Target   string          // after Save: path of the directory
 	Problems report.Problems // files that can't be saved
 	Missing  atomic.Int64    // total size in bytes of the files that can't be saved
+	Unread   atomic.Int64    // number of files that were not read, because they are unchanged since they were verified
 	Key      catalog.Key     // key of the saved files in the catalog; 0: they are not in the catalog
 	// Unrecorded is set after Save if the disk of the data directory is full, so that the files are not in the catalog.
 	Unrecorded bool
@@ -61,6 +65,13 @@ type Tree struct {
 	store      Store        // if set, the files are saved there, and not as a directory
 	wrongTimes atomic.Int64 // number of files whose modification time could not be set
 	renamed    int64        // number of entries whose names this disk does not support
+
+	// For an existing directory.
+	evidence       evidence
+	localNames     map[names.Path]string // see recordLocalName
+	displaced      map[string][]oldFile  // by the path that gets another kind: the files that give way
+	diskModes      DiskModes
+	hasModeProblem bool
 
 	mu      sync.Mutex           // guards written and batch
 	written int64                // number of files that did not exist before

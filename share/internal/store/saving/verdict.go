@@ -35,6 +35,10 @@ const (
 )
 
 func JudgeKinship(saved, wanted catalog.FileVersions) Kinship {
+	if saved.CountAlsoIn(wanted)*closeShare >= len(saved) { // the usual case needs no set of all contents
+		return KinClose
+	}
+
 	common := saved.CountContentsIn(wanted)
 	hasShrunk := common*2 >= len(wanted)
 	switch {

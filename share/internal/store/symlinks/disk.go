@@ -112,7 +112,7 @@ func CheckTarget(root *os.Root, l *Accepted) error {
 
 // Make makes a link at a path that is free, or has only empty directories. Call CheckTarget first.
 func Make(root *os.Root, l *Accepted) error {
-	removeEmptyDirs(root, l.Path)
+	RemoveEmptyDirs(root, l.Path)
 	return makeLink(root, l.Target, l.Path)
 }
 
@@ -121,14 +121,15 @@ func makeLink(root *os.Root, target, local string) error {
 	return disk.NoSpace(disk.Change(disk.StepWrite, root.Name(), local, link))
 }
 
-func removeEmptyDirs(root *os.Root, dir string) {
+// RemoveEmptyDirs removes dir and the directories in it, as far as they have no files.
+func RemoveEmptyDirs(root *os.Root, dir string) {
 	if info, err := root.Lstat(dir); err != nil || !info.IsDir() {
 		return
 	}
 
 	inside, _ := disk.ReadNames(root, dir) // after any error, the directory stays, and making the link fails
 	for _, name := range inside {
-		removeEmptyDirs(root, path.Join(dir, name))
+		RemoveEmptyDirs(root, path.Join(dir, name))
 	}
 	disk.RemoveDir(root, dir)
 }

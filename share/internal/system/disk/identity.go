@@ -103,6 +103,17 @@ func (f Identity) Settable() bool {
 	return f.Ctime == 0 || (f.Ctime == f.Mtime && f.Ctime%int64(10*time.Millisecond) == 0)
 }
 
+// IsProof reports whether a file that keeps this identity has kept its data. That is not so on disks whose times are coarse, or can be
+// restored, and not for an identity that Settled has doubted.
+func (f Identity) IsProof() bool {
+	isCoarse := f.Ctime%int64(10*time.Millisecond) == 0
+	return !isCoarse && !f.Settable() && f.Ctime != CtimeUnknown && f.Ctime != CtimeDoubted
+}
+
+// ShowsNextWrite reports whether even a write within the same clock tick changes the identity of a file that was just saved. Such
+// a write sets the modification time to the ctime.
+func (f Identity) ShowsNextWrite() bool { return f.Mtime != f.Ctime }
+
 // timePrecision returns a duration that is longer than the time precision of the file's disk. It guesses the precision
 // from the file's own time.
 func (f Identity) timePrecision() time.Duration {

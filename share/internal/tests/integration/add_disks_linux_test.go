@@ -2,33 +2,17 @@ package integration
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/internal/tests/librarytest"
 	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 )
 
-// mountImage returns the root of a new disk. Both commands get its device as a further argument.
-func mountImage(t *testing.T, format, mount string) string {
-	testset.Long(t, "it mounts a disk")
-	dir := t.TempDir()
-	image := filepath.Join(t.TempDir(), "image")
-	script := `truncate -s 16M "$0" && device=$(losetup --find --show "$0") && trap 'losetup -d $device' EXIT && $2 $device && $3 $device "$1"`
-	if out, err := exec.Command("sh", "-c", script, image, dir, format, mount).CombinedOutput(); err != nil {
-		t.Skipf("needs root, %s and %s: %s", format, mount, out)
-	}
-
-	t.Cleanup(func() { exec.Command("umount", "--lazy", dir).Run() })
-	return dir
-}
-
 func TestLetterCaseIsASpelling(t *testing.T) {
 	t.Parallel()
-	dir := mountImage(t, "mkfs.exfat", "mount.exfat-fuse")
+	dir := sharetest.MountImage(t, "mkfs.exfat", "mount.exfat-fuse")
 	sharetest.MakeFiles(t, dir, "Documents/team/site/index", "Documents/team/site/server.key")
 	sharetest.WriteFile(t, dir, "Documents/team/.p2pignore", "*.key\n")
 	l := librarytest.Open(t, share.Config{})
@@ -49,7 +33,7 @@ func TestLetterCaseIsASpelling(t *testing.T) {
 
 func TestFolderIsRecognizedWithoutCreationTimes(t *testing.T) {
 	t.Parallel()
-	dir := filepath.Join(mountImage(t, "mkfs.ext4 -q -I 128", "mount"), "pics")
+	dir := filepath.Join(sharetest.MountImage(t, "mkfs.ext4 -q -I 128", "mount"), "pics")
 	sharetest.MakeFiles(t, dir, "album/beach", "album/scan.raw")
 	l := librarytest.Open(t, share.Config{})
 	inner := librarytest.Add(t, l, filepath.Join(dir, "album"), share.AddOptions{Exclude: []string{"*.raw"}})
