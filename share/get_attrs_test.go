@@ -13,6 +13,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -148,6 +149,9 @@ func nameAttrs(t *testing.T, p *testPeer, s report.Share, document string) {
 	r.Attrs = content.Root([]byte("nobody has it"))
 	if document != "" {
 		r.Attrs = p.add(t, p.write(t, "document", []byte(document)), AddOptions{}).ID
+	}
+	if err := p.lib.catalog.Amend(r.Key, func(stored *catalog.Record) { stored.Attrs = r.Attrs }); err != nil {
+		t.Fatal(err)
 	}
 	if _, err := p.lib.publisher.Republish(r, sharedAt(t, p.lib, s.Path)); err != nil {
 		t.Fatal(err)
