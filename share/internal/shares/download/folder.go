@@ -185,7 +185,7 @@ func (f *folder) isCopyWithoutFileList() bool {
 func (f *folder) announceSettingAside(found saving.Comparison, plan saving.Plan) {
 	keepsDifferent := plan.ReplaceAll && len(found.Different) > 0
 	keepsOutdated := plan.KeepOutdated && len(found.Outdated) > 0
-	if keepsDifferent || keepsOutdated {
+	if keepsDifferent || keepsOutdated || found.HasDisplaced {
 		f.Meter.Note("the files that are replaced go to %s", names.Escape(filepath.Join(f.at.base, disk.OldDir)))
 	}
 }
@@ -323,14 +323,11 @@ func (f *folder) stopPassingOnEarlier() error {
 	old, ok, err := f.Catalog.ByPath(f.at.path)
 	isIntact := len(f.edited) == 0 && (old.ID == f.origin.ID || f.tree.WasComplete())
 	isDownload := ok && !old.Own
-	if err != nil || !isDownload || isIntact {
+	switch {
+	case err != nil || !isDownload:
 		return err
+	case isIntact:
+		return f.stopPassingOnOldTerms(f.content, f.at.path)
 	}
-	_, err = f.Publisher.Retire(old, func() error {
-		if err := f.Access.KeepRestriction(old); err != nil {
-			return err
-		}
-		return f.Catalog.Remove(old.Key)
-	})
-	return f.excuseFullDisk(err)
+	return f.stopPassingOn(old)
 }

@@ -179,7 +179,7 @@ func (p PlainKind) saveFileWithAttrs(ctx context.Context, c resolve.Candidate, a
 	}
 
 	if !p.WillReshare() {
-		return nil
+		return p.stopPassingOnOldTerms(c, at.path)
 	}
 	return p.reshareCopy(p.NewRecord(c, *got), !got.Already, []catalog.HashedFile{f.Hashed(at.path)})
 }

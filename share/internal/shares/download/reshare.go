@@ -172,13 +172,46 @@ func (d *Download) listEarlierCopy(r catalog.Record) error {
 	return d.Publisher.AnnounceLater(r.Path)
 }
 
-// addToCatalog records the download as a share. A share at this path stays if it has the same content, or is the user's own.
+// isSameVersion reports whether the share old may stand for the download r. With new terms, the same content is a new version.
+func isSameVersion(old, r catalog.Record) bool { return old.ID == r.ID && !hasNewTerms(old, r) }
+
+// hasNewTerms reports whether the publisher of the download old has since changed who may get it, or until when.
+func hasNewTerms(old, r catalog.Record) bool {
+	hasSamePublisher := !old.Own && old.Envelope != nil && r.Envelope != nil && old.Envelope.Sender == r.Envelope.Sender
+	isSuccessor := hasSamePublisher && old.Name == r.Name && r.Seq > old.Seq
+	return isSuccessor && (!hasSameAudience(old, r) || !old.Expires.Equal(r.Expires))
+}
+
+// stopPassingOnOldTerms removes the download at path from the catalog if c has new terms for it. It is for a copy that is not re-shared.
+func (d *Download) stopPassingOnOldTerms(c resolve.Candidate, path string) error {
+	old, ok, err := d.Catalog.ByPath(path)
+	if err != nil || !ok || !hasNewTerms(old, d.NewRecord(c, Got{})) {
+		return err
+	}
+	return d.stopPassingOn(old)
+}
+
+func (d *Download) stopPassingOn(old catalog.Record) error {
+	_, err := d.Publisher.Retire(old, func() error {
+		if err := d.Access.KeepRestriction(old); err != nil {
+			return err
+		}
+		return d.Catalog.Remove(old.Key)
+	})
+	return d.excuseFullDisk(err)
+}
+
+func hasSameAudience(a, b catalog.Record) bool {
+	return a.Scope == b.Scope && a.Area == b.Area && a.Kept == b.Kept && a.Term.Until.Equal(b.Term.Until)
+}
+
+// addToCatalog records the download as a share. A share at this path stays if it is the same version, or the user's own.
 func (d *Download) addToCatalog(r catalog.Record, wrote bool, rest []catalog.HashedFile) (newShare bool, err error) {
 	if r.Name == "" {
 		r.Name, _ = names.ParseName(filepath.Base(r.Path))
 	}
 	old, ok, err := d.Catalog.ByPath(r.Path)
-	shared := ok && old.ID == r.ID
+	shared := ok && isSameVersion(old, r)
 	switch {
 	case err != nil:
 		return false, err

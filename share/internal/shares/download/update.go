@@ -137,10 +137,10 @@ func (d *Download) findRevisableShare(c resolve.Candidate, path string) (catalog
 
 	lastID, _ := d.noted.IDs()
 	r := d.NewRecord(c, Got{Name: c.Name, ID: c.ID, Kind: names.KindDir})
-	hasSameAudience := old.Scope == r.Scope && old.Area == r.Area && old.Kept == r.Kept && old.HeldBack == "" && old.SuspendedBy == ""
-	isServedAlike := old.Served == d.options.PassOn && !old.PassedOn && old.Term.Until.Equal(r.Term.Until)
+	isServedAlike := old.Served == d.options.PassOn && !old.PassedOn && !old.IsOnHold()
+	differsInContentOnly := old.ID != c.ID && old.Name == r.Name && hasSameAudience(old, r) && isServedAlike
 	isOfLastDownload := old.ID == lastID && old.Path == path
-	return old, old.Own || (isOfLastDownload && (old.ID == c.ID || (old.Name == r.Name && hasSameAudience && isServedAlike)))
+	return old, old.Own || (isOfLastDownload && (isSameVersion(old, r) || differsInContentOnly))
 }
 
 // planRevision sets d.revision, and tells the tree which records the share needs. Call it after openEarlier.

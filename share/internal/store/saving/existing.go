@@ -34,6 +34,8 @@ type Comparison struct {
 	Outdated map[string]disk.Identity
 	// Found has the files with the wanted content that no earlier download has saved.
 	Found []catalog.FileVersion
+	// HasDisplaced is true if files give way to another kind, so that they are set aside.
+	HasDisplaced bool
 	// Obstacle is an ErrInTheWay for one of the files that can't be saved even on request; nil: there is none.
 	Obstacle error
 }

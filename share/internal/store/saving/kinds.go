@@ -32,6 +32,7 @@ func (t *Tree) compareKinds(ctx context.Context, c *Comparison, blocked []blocke
 			if givesWay {
 				t.displaced[at] = old
 				c.addOldFiles(old)
+				c.HasDisplaced = c.HasDisplaced || len(old) > 0
 			}
 		}
 
