@@ -1,6 +1,9 @@
 package download_test
 
 import (
+	"bytes"
+	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -13,10 +16,13 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/store/saving"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // forEachReceiver runs a test for a receiver that shares its copy, and for one that does not.
@@ -68,6 +74,24 @@ func (p person) editInSecret(name string) {
 }
 
 func (p person) forgetNotes() { p.must(os.RemoveAll(filepath.Join(p.Dir(), "saved"))) }
+
+// forgetProofs empties the file of proofs. The earlier listing stays, because only it tells whose an empty directory is.
+func (p person) forgetProofs() {
+	files, _ := filepath.Glob(filepath.Join(p.Dir(), "saved", "*", "proofs"))
+	for _, file := range files {
+		data, err := os.ReadFile(file)
+		p.must(err)
+		var head map[string]any
+		p.must(json.NewDecoder(bytes.NewReader(data)).Decode(&head))
+
+		delete(head, "count")
+		delete(head, "complete")
+		data, err = json.Marshal(head)
+		p.must(err)
+		data = append(data, '\n')
+		p.must(os.WriteFile(file, binary.BigEndian.AppendUint32(data, crc32.ChecksumIEEE(data)), 0o600))
+	}
+}
 
 func (p person) mustSkip(want int64, from person, name string, o share.GetOptions) share.Got {
 	p.t.Helper()
@@ -215,6 +239,89 @@ func TestUpdateFollowsModes(t *testing.T) {
 	})
 }
 
+func TestUpdateKeepsOwnModesOfAReplacedFile(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows has no modes")
+	}
+	forEachReceiver(t, func(t *testing.T, ann, bob person, o share.GetOptions) {
+		ann.write("tool", "a=1 b=2 c=3 locked=4 script=5 program=6")
+		ann.must(os.Chmod(ann.path("tool/program"), 0o755))
+		ann.publishOld("tool", "")
+		bob.mustGet(ann, "tool", o)
+
+		own := map[string]fs.FileMode{"locked": 0o400, "script": 0o700, "program": 0o600}
+		for name, mode := range own {
+			bob.must(os.Chmod(bob.path("tool/"+name), mode))
+		}
+		ann.publishOld("tool", "locked=44 script=55 program=66")
+
+		bob.mustGet(ann, "tool", o)
+		bob.mustHave("tool", "a=1 b=2 c=3 locked=44 program=66 script=55")
+		for name, mode := range own {
+			bob.mustHaveMode("tool/"+name, mode)
+		}
+	})
+}
+
+func TestNewModeSparesHardLinks(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows has no modes")
+	}
+	forEachReceiver(t, func(t *testing.T, ann, bob person, o share.GetOptions) {
+		files := []string{"small", "large", "edited"}
+		ann.write("tool", "a=1 small=2 edited=3")
+		ann.Write(t, "tool/large", sharetest.Bytes(3*content.GroupSize, "large"))
+		chmod := func(mode fs.FileMode) {
+			for _, name := range files {
+				ann.must(os.Chmod(ann.path("tool/"+name), mode))
+			}
+		}
+		chmod(0o755)
+		ann.publishOld("tool", "")
+		bob.mustGet(ann, "tool", o)
+
+		for _, name := range files {
+			bob.must(os.Link(bob.path("tool/"+name), bob.path(name)))
+		}
+		chmod(0o600)
+		ann.publishOld("tool", "edited=33")
+
+		checkNames(t, "SetAside", bob.mustGet(ann, "tool", o).SetAside)
+		for _, name := range files {
+			bob.mustHaveMode("tool/"+name, 0o600)
+			bob.mustHaveMode(name, 0o755)
+		}
+		if again := bob.mustGet(ann, "tool", o); !again.Already {
+			t.Errorf("the next download = %+v, want no change", again)
+		}
+	})
+}
+
+func TestNewRestrictionOfTheSameContentReachesTheCopy(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"album", "album/a"} {
+		ann, bob, cat := startPerson(t), startPerson(t), startPerson(t)
+		ann.publishOld("album", "a=1 b=2")
+		if name != "album" {
+			ann.Lib.Remove(t.Context(), ann.path("album"))
+			ann.addAgain(name)
+		}
+		id := bob.mustGet(ann, filepath.Base(name), share.GetOptions{}).ID
+		fromBob := share.GetOptions{Peers: []peer.AddrInfo{bob.AddrInfo()}, Target: cat.path("first"), NoServe: true}
+		if _, err := cat.Get(t, id.String(), fromBob); err != nil {
+			t.Fatal(err)
+		}
+
+		ann.Add(t, ann.path(name), share.AddOptions{Scope: report.Scope{To: bob.ID()}})
+		bob.mustGet(ann, filepath.Base(name), share.GetOptions{})
+
+		fromBob.Target = cat.path("second")
+		if _, err := cat.Get(t, id.String(), fromBob); err == nil {
+			t.Errorf("%s: a stranger still gets it from Bob", name)
+		}
+	}
+}
+
 func TestUpdateFollowsKinds(t *testing.T) {
 	forEachReceiver(t, func(t *testing.T, ann, bob person, o share.GetOptions) {
 		ann.publishOld("site", "a=1 b=2 c=3 docs=4 img/x=5 notes=6 work/y=7")
@@ -270,8 +377,11 @@ func TestProofsChangeNoResult(t *testing.T) {
 				ann.publishOld("site", "")
 
 				o := share.GetOptions{Force: random.IntN(6) == 0, NoServe: random.IntN(6) == 0}
-				carl.forgetNotes()
+				carl.forgetProofs()
 				want, wantErr := carl.get(ann, "site", o)
+				if want.Unread > 0 {
+					t.Fatalf("round %d: Carl has not read %d files", round, want.Unread)
+				}
 				got, err := bob.get(ann, "site", o)
 				if diff := cmp.Diff(carl.describeResult(want, wantErr), bob.describeResult(got, err)); diff != "" {
 					t.Fatalf("round %d: (-without proofs +with them):\n%s", round, diff)

@@ -96,7 +96,7 @@ func (s *File) adoptOrCheckTarget(ctx context.Context) (same bool, err error) {
 	}
 
 	sizeFits := s.Size < 0 || s.Size == info.Size()
-	if info.Mode().IsRegular() && sizeFits {
+	if info.Mode().IsRegular() && sizeFits && !s.tree.needsOwnCopy(s.Name) {
 		if s.adoptTargetIfVerified() {
 			return true, nil
 		}

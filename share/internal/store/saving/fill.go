@@ -267,6 +267,7 @@ func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) er
 		if h, ok := f.tree.findVerifiedFile(e, local); ok {
 			return f.finishExistingFile(ctx, file, h)
 		}
+		f.tree.keepOwnExecutable(file)
 		if err := f.made.makeAll(path.Dir(local), modes(e.Path, local)); err != nil {
 			return f.adoptOrSkipFile(ctx, file, err)
 		}
@@ -463,7 +464,7 @@ func (f *filler) saveSmallFileInDir(ctx context.Context, dir *disk.OpenDir, file
 		return f.tree.skipFileOrFail(file.Entry, err)
 	}
 	if f.tree.inPlace {
-		return f.stageInExistingDir(ctx, file, data, f.tree.plan.mayReplace(file.Local))
+		return f.stageInExistingDir(ctx, file, data, f.tree.mayReplace(file.Local))
 	}
 
 	identity, isWritten := dir.TryWriteNew(in, base, data, file.Attrs.FileMode(file.Entry.Executable), file.Attrs, f.tree.disk)

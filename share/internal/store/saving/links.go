@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"path"
 	"slices"
+	"syscall"
 
 	"github.com/p2pshare/p2pshare/share/internal/store/symlinks"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
@@ -172,11 +173,16 @@ func (t *Tree) replaceLink(l *symlinks.Accepted) error {
 }
 
 // removeOldFile deletes a file or link that gives way, or sets it aside unless its loss is allowed.
-func (t *Tree) removeOldFile(file oldFile) error {
+func (t *Tree) removeOldFile(file oldFile) (err error) {
+	defer func() {
+		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) { // another download may have been faster
+			if _, statErr := disk.LstatIn(t.root, file.local); statErr != nil {
+				err = nil
+			}
+		}
+	}()
+
 	info, err := disk.LstatIn(t.root, file.local)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/store/listing"
 	"github.com/p2pshare/p2pshare/share/internal/store/symlinks"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
@@ -61,7 +62,7 @@ func (t *Tree) followMode(change listing.ModeChange, finder *symlinks.Finder) er
 
 	own := info.Mode().Perm()
 	if info.Mode().IsRegular() && !t.plan.isEdited(local) && t.mayChangeExecutable(change) {
-		own = withExecutable(own, change.Mode&0o100 != 0)
+		own = withExecutable(own, isExecutable(change.Mode))
 	}
 	limit := change.Mode
 	if change.IsKnown && !change.IsNarrowed() {
@@ -74,8 +75,54 @@ func (t *Tree) followMode(change listing.ModeChange, finder *symlinks.Finder) er
 	if isCopy, err := t.isCopyOfEntry(change.Path, relative, info); !isCopy && !isTop {
 		return err
 	}
+	if disk.HasOtherNames(info) {
+		t.planOwnCopy(local)
+		return nil
+	}
 	return t.changeMode(local, info, own, limit)
 }
+
+// planOwnCopy lets Save write a file anew, with its new mode. A chmod would also change its hard links, such as those of a snapshot.
+func (t *Tree) planOwnCopy(local string) {
+	if t.plan.isEdited(local) || t.diskModes.Probe(t.root).Fixed {
+		return
+	}
+
+	if t.ownCopies == nil {
+		t.ownCopies = map[string]bool{}
+	}
+	t.ownCopies[local] = true
+	t.evidence.visitsAll = true
+}
+
+// needsOwnCopy reports whether the file at local must be written even if it has the wanted content. t may be nil.
+func (t *Tree) needsOwnCopy(local string) bool { return t != nil && t.ownCopies[local] }
+
+// mayReplace reports whether Save may write a file at local although one exists.
+func (t *Tree) mayReplace(local string) bool {
+	return t.plan.mayReplace(local) || t.needsOwnCopy(local)
+}
+
+// keepOwnExecutable lets the new version of a file be executable if the old one is, unless the publisher has changed that.
+func (t *Tree) keepOwnExecutable(file *fetch.SmallFile) {
+	earlier := t.evidence.earlier
+	if earlier == nil || t.plan.ReplaceAll || !t.mayReplace(file.Local) || !t.system.HasModes() {
+		return
+	}
+
+	info, err := disk.LstatIn(t.root, file.Local)
+	if err != nil || !info.Mode().IsRegular() || isExecutable(info.Mode()) == file.Entry.Executable {
+		return
+	}
+
+	was := listing.SearchAttrs(earlier.Attrs).Of(file.Entry.Path)
+	if was.Path != "" && file.Attrs.Path != "" && isExecutable(was.Mode) == file.Entry.Executable {
+		file.Entry.Executable = isExecutable(info.Mode())
+		file.Attrs.Mode = withExecutable(file.Attrs.Mode, file.Entry.Executable)
+	}
+}
+
+func isExecutable(mode fs.FileMode) bool { return mode&0o100 != 0 }
 
 // mayChangeExecutable is false if the difference may be the user's, because the earlier mode is unknown.
 func (t *Tree) mayChangeExecutable(change listing.ModeChange) bool {

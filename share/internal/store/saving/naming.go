@@ -156,7 +156,8 @@ func (f *filler) stageInExistingDir(ctx context.Context, file *fetch.SmallFile, 
 		return f.recordSmallFileResult(ctx, file, disk.Identity{}, err)
 	}
 	p.guardReplace = func(rename func() error) error {
-		return f.tree.replaceKeepingOld(ctx, file.Local, file.Entry.ID, rename)
+		// The rename comes later, when ctx may have ended. It reads at most one small file.
+		return f.tree.replaceKeepingOld(context.WithoutCancel(ctx), file.Local, file.Entry.ID, rename)
 	}
 	f.serveSmallFile(file, p.temp)
 	f.tree.job.Meter.Add(int64(len(data)))

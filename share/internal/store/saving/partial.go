@@ -385,7 +385,7 @@ func (p *partialFile) setFinalMode(replace bool) error {
 		return err
 	}
 	if old != nil {
-		return old.ApplyTo(p.file, mode)
+		return old.ApplyTo(p.file, mode&(old.Mode()|^fs.FileMode(0o200))) // a file that the user has made read-only stays so
 	}
 	return disk.SetMode(p.file, mode)
 }

@@ -70,6 +70,7 @@ type Tree struct {
 	evidence       evidence
 	localNames     map[names.Path]string // see recordLocalName
 	displaced      map[string][]oldFile  // by the path that gets another kind: the files that give way
+	ownCopies      map[string]bool       // see planOwnCopy
 	diskModes      DiskModes
 	hasModeProblem bool
 
@@ -303,7 +304,7 @@ func (t *Tree) addDirToExistsError(err error) error {
 func (t *Tree) newFile(root *os.Root, e names.Entry, local string) *File {
 	return &File{
 		Job: t.job, Root: root, Name: local, ID: e.ID, Size: e.Size,
-		tree: t, Executable: e.Executable, Meter: t.job.Meter.Part(), Replace: t.plan.mayReplace(local) || !t.inPlace,
+		tree: t, Executable: e.Executable, Meter: t.job.Meter.Part(), Replace: t.mayReplace(local) || !t.inPlace,
 		Path: e.Path, Hint: -1,
 	}
 }

@@ -158,7 +158,7 @@ func (t *Tree) recordRead(e names.Entry, local string, file readFile) {
 // findVerifiedFile returns the record of an existing file that need not be read. Call it after Compare.
 func (t *Tree) findVerifiedFile(e names.Entry, local string) (h catalog.HashedFile, ok bool) {
 	ev := &t.evidence
-	if ev.earlier == nil {
+	if ev.earlier == nil || t.needsOwnCopy(local) {
 		return h, false
 	}
 

@@ -20,6 +20,12 @@ func IdentityOf(info fs.FileInfo) Identity {
 	return id
 }
 
+// HasOtherNames reports whether a file has further hard links. info must come from Stat or a similar function.
+func HasOtherNames(info fs.FileInfo) bool {
+	st, ok := info.Sys().(*syscall.Stat_t)
+	return ok && info.Mode().IsRegular() && st.Nlink > 1
+}
+
 // Stat is os.Stat. Only Windows needs other functions for a result that is passed to IdentityOf.
 func Stat(path string) (fs.FileInfo, error) { return os.Stat(path) }
 

@@ -27,6 +27,9 @@ func IdentityOf(info fs.FileInfo) Identity {
 	return Identity{Size: info.Size(), Mtime: info.ModTime().UnixNano()}
 }
 
+// HasOtherNames is always false, because it is only needed where files have modes.
+func HasOtherNames(fs.FileInfo) bool { return false }
+
 // openForInfo opens a file or directory without access to its data: package os asks for none if both flags are set. This
 // works while another program has the file for itself alone, and never gets in that program's way.
 const openForInfo = os.O_WRONLY | os.O_RDWR | windows.O_FILE_FLAG_BACKUP_SEMANTICS
