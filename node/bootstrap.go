@@ -359,14 +359,11 @@ func (b *bootstrapper) waitDHT(ctx context.Context) (joined bool) {
 		return false
 	case <-b.tried:
 	}
-	if b.dht.CountConnected() > 0 {
-		return true
-	}
 	connected := slices.DeleteFunc(slices.Clone(b.knownPeers()), func(p peer.AddrInfo) bool {
 		return b.Host.Network().Connectedness(p.ID) != network.Connected
 	})
 	if len(connected) == 0 {
-		return false
+		return b.dht.CountConnected() > 0
 	}
 	// Wait for a connected bootstrap peer to join the routing table. A DHT server joins it by answering a
 	// first question.

@@ -14,6 +14,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ipfs/go-datastore"
@@ -29,6 +30,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
+	"github.com/p2pshare/p2pshare/node/patience"
 )
 
 // ProtocolPrefix is the beginning of both protocol IDs. It is set on each DHT separately, because
@@ -107,8 +109,9 @@ type DHT struct {
 	sent    recentDigests // see sendUnlessRepeated
 	lookups recentDigests // the servers that its last lookup has found
 
-	joinOnce sync.Once
-	joined   chan struct{} // closed when the first peer enters a routing table
+	hasMember atomic.Bool // a peer has entered a routing table
+	joinOnce  sync.Once
+	joined    chan struct{} // see markJoined
 }
 
 // New does not dial. This peer enters a DHT when a member of the DHT connects. ctx is only used until New
@@ -200,7 +203,7 @@ func (r *DHT) watchRoutingTable(d *dht.IpfsDHT) {
 
 	table.PeerAdded = func(p peer.ID) {
 		added(p)
-		r.joinOnce.Do(func() { close(r.joined) })
+		r.markJoined(p)
 		hasGrown := size.countAddedPeer()
 		if hasGrown || r.IsEntry(p) {
 			r.Entered()
@@ -210,6 +213,22 @@ func (r *DHT) watchRoutingTable(d *dht.IpfsDHT) {
 		removed(p)
 		size.countRemovedPeer()
 	}
+}
+
+// otherTableWait is how long a peer that is in one routing table may take to enter the other one. It needs one more answer.
+const otherTableWait = 2 * time.Second
+
+// markJoined closes r.joined when the first peer has entered its routing tables. A bootstrap peer on the local network enters
+// both, one after the other. In between, a search or an announcement would miss a DHT.
+func (r *DHT) markJoined(p peer.ID) {
+	join := func() { r.joinOnce.Do(func() { close(r.joined) }) }
+	isFirst := !r.hasMember.Swap(true)
+	if isFirst && r.IsEntry(p) && mayEnterLANTable(r.Dual.LAN, p) &&
+		netaddr.Supports(r.Host, p, protocolLAN) && netaddr.Supports(r.Host, p, protocolWAN) {
+		patience.AfterFunc(otherTableWait, join)
+		return
+	}
+	join()
 }
 
 // directHost gives up at once on a server that only a relay reaches, as on an intranet. libp2p would wait for a hole punch, and
