@@ -30,10 +30,18 @@ func (q *inquiry) lookForDeviceAndFolder(ctx context.Context, parts []string) (r
 	searching, endSearch := context.WithCancel(ctx)
 	defer endSearch()
 
+	claimed := make(chan struct{})
+	tasks.Go(func() {
+		if q.connectToFolder(searching, parts[0]) {
+			close(claimed)
+		}
+	})
+
 	heard := q.listenForNeighbors()
-	tasks.Go(func() { q.CallDevice(ctx, parts[0], q.options.Peers) })
-	q.awaitQuickNeighbors(ctx, heard, parts[0])
-	tasks.Wait()
+	var calling sync.WaitGroup
+	calling.Go(func() { q.CallDevice(ctx, parts[0], q.options.Peers) })
+	q.awaitQuickNeighbors(ctx, heard)
+	calling.Wait()
 
 	if q.hasDevice(parts) { // its name is not searched for
 		chans.Await(ctx, heard) // another device may have the same name
@@ -45,7 +53,7 @@ func (q *inquiry) lookForDeviceAndFolder(ctx context.Context, parts []string) (r
 			endSearch()
 		}
 	})
-	m, isFound, err := q.interpretFolder(searching, parts)
+	m, isFound, err := q.interpretFolder(searching, parts, claimed)
 	if !isFound {
 		chans.Await(ctx, heard)
 	}
@@ -57,23 +65,45 @@ func (in *Interpreter) hasDevice(parts []string) bool {
 	return !errors.Is(err, report.ErrNotFound)
 }
 
-// awaitQuickNeighbors returns after Resolver.LANAfterFirst, or earlier if heard is closed. Meanwhile it connects to a neighbor
-// that has the folder, which the caller will probably need.
-func (in *Interpreter) awaitQuickNeighbors(ctx context.Context, heard <-chan struct{}, folder string) {
-	var connecting sync.WaitGroup
-	defer connecting.Wait()
+// connectToFolder connects to the first neighbor that claims the name, because the download will probably need it.
+func (in *Interpreter) connectToFolder(ctx context.Context, folder string) (isConnected bool) {
+	w, err := names.ParseWhat(folder)
+	if err != nil || CheckSearchable(folder) != nil || CheckSearchable(string(w.Name)) != nil {
+		return false
+	}
+	p, ok := in.awaitNeighborWithName(ctx, w)
+	if !ok {
+		return false
+	}
+
+	table := claims.TableOf(ctx)
+	if table != nil {
+		table.Claim(p)
+	}
+	err = in.Node.Connect(ctx, p)
+	if table != nil && (err == nil || claims.HasBrokenHandshake(err)) {
+		table.RecordDial(in.Node, p.ID)
+	}
+	return err == nil
+}
+
+// recordConnectedClaimers makes the command wait for a neighbor that has accepted the connection of connectToFolder, and has been
+// silent since. table may be nil.
+func (in *Interpreter) recordConnectedClaimers(table *claims.Table) {
+	if table == nil {
+		return
+	}
+	for _, id := range table.ListClaimers(claims.Untried) {
+		if in.Node.Connected(id) {
+			table.RecordDial(in.Node, id)
+		}
+	}
+}
+
+// awaitQuickNeighbors returns after Resolver.LANAfterFirst, or earlier if heard is closed.
+func (in *Interpreter) awaitQuickNeighbors(ctx context.Context, heard <-chan struct{}) {
 	ctx, cancel := patience.WithTimeout(ctx, in.Resolver.LANAfterFirst)
 	defer cancel()
-
-	connecting.Go(func() {
-		w, err := names.ParseWhat(folder)
-		if err != nil || CheckSearchable(folder) != nil || CheckSearchable(string(w.Name)) != nil {
-			return
-		}
-		if p, ok := in.awaitNeighborWithName(ctx, w); ok {
-			in.Node.Connect(ctx, p) // after an error, the search dials again
-		}
-	})
 
 	again := time.After(greetAgainAfter)
 	for {
@@ -89,7 +119,7 @@ func (in *Interpreter) awaitQuickNeighbors(ctx context.Context, heard <-chan str
 }
 
 // interpretFolder decides about FOLDER/PATH, where FOLDER is a name or a short ID. isFound is true if something has that name.
-func (q *inquiry) interpretFolder(ctx context.Context, parts []string) (m report.Meaning, isFound bool, err error) {
+func (q *inquiry) interpretFolder(ctx context.Context, parts []string, claimed <-chan struct{}) (m report.Meaning, isFound bool, err error) {
 	folder, err := names.ParseWhat(parts[0])
 	if err != nil {
 		return m, false, err
@@ -103,7 +133,8 @@ func (q *inquiry) interpretFolder(ctx context.Context, parts []string) (m report
 	}
 
 	table := claims.TableOf(ctx)
-	err = q.checkNameIsShared(ctx, table, folder)
+	q.recordConnectedClaimers(table)
+	err = q.checkNameIsShared(ctx, table, folder, claimed)
 	if table != nil && len(table.ListClaimers(claims.Lost)) > 0 {
 		return m, false, nil // the download waits for that device
 	}
@@ -113,14 +144,14 @@ func (q *inquiry) interpretFolder(ctx context.Context, parts []string) (m report
 	return m, err == nil, nil // the caller's own search reports other errors
 }
 
-// checkNameIsShared returns the error of a search for w, or nil as soon as a neighbor claims the name. It does not wait for
+// checkNameIsShared returns the error of a search for w, or nil as soon as claimed is closed. It does not wait for
 // other publishers then, because the caller's own search does that.
-func (q *inquiry) checkNameIsShared(ctx context.Context, table *claims.Table, w names.What) error {
+func (q *inquiry) checkNameIsShared(ctx context.Context, table *claims.Table, w names.What, claimed <-chan struct{}) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var asking sync.WaitGroup
 	isClaimed := false
 	asking.Go(func() {
-		_, isClaimed = q.awaitNeighborWithName(ctx, w)
+		isClaimed = chans.Await(ctx, claimed) == nil
 		if isClaimed {
 			cancel()
 		}
