@@ -84,9 +84,9 @@ func TestHomesMeetThroughIPFS(t *testing.T) {
 	}
 }
 
-// A peer shares a file that is only reachable in its network, and searches for a missing one. The hint about
-// the option --ipfs must appear only once.
-func TestIPFSHintAppearsOnce(t *testing.T) {
+// A peer shares a file that is only reachable in its network, and searches for a missing one. A successful add
+// mentions other networks only once, and a failed search each time.
+func TestHintAboutOtherNetworks(t *testing.T) {
 	t.Parallel()
 	hosts := lab.NewNetwork(t).LAN(2)
 	ann, bob := lab.NewPeer(t), lab.NewPeer(t)
@@ -104,8 +104,8 @@ func TestIPFSHintAppearsOnce(t *testing.T) {
 		if got := told(ann.RunPlain(t, "add", "a")); got != want {
 			t.Errorf("add number %d tells of --ipfs: %t, want %t", i+1, got, want)
 		}
-		if got := told(bob.Run(t, "get", "nobody-has-this")); got != want {
-			t.Errorf("get number %d tells of --ipfs: %t, want %t", i+1, got, want)
+		if r := bob.RunPlain(t, "get", "nobody-has-this"); !strings.Contains(r.Stderr, "--bootstrap") {
+			t.Errorf("get number %d does not tell of other networks: %s", i+1, r.Stderr)
 		}
 	}
 }
