@@ -145,7 +145,8 @@ func TestGetDirectoryWithoutGoodAttributes(t *testing.T) {
 // p does not serve it.
 func nameAttrs(t *testing.T, p *testPeer, s report.Share, document string) {
 	t.Helper()
-	r := sharedAt(t, p.lib, s.Path)
+	old := sharedAt(t, p.lib, s.Path)
+	r := old
 	r.Attrs = content.Root([]byte("nobody has it"))
 	if document != "" {
 		r.Attrs = p.add(t, p.write(t, "document", []byte(document)), AddOptions{}).ID
@@ -153,7 +154,7 @@ func nameAttrs(t *testing.T, p *testPeer, s report.Share, document string) {
 	if err := p.lib.catalog.Amend(r.Key, func(stored *catalog.Record) { stored.Attrs = r.Attrs }); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := p.lib.publisher.Republish(r, sharedAt(t, p.lib, s.Path)); err != nil {
+	if _, err := p.lib.publisher.Republish(r, old); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -125,10 +125,11 @@ type Download struct {
 	share     wire.ShareRef     // what the download names to its sources; zero before it has found its content
 	candidate resolve.Candidate // that content
 
-	noted    *saving.Earlier // of the existing directory at the target; may be nil
-	notedAt  time.Time       // when its scan began
-	revision *revision       // nil: the download gets a new share
-	attrsID  content.ID      // of the attributes that fetchAttrsByID has returned
+	noted     *saving.Earlier // of the existing directory at the target; may be nil
+	notedAt   time.Time       // when its scan began
+	hasHolder bool            // see earlierListing
+	revision  *revision       // nil: the download gets a new share
+	attrsID   content.ID      // of the attributes that fetchAttrsByID has returned
 
 	renamedNote   string // for the user, if the download succeeds: it has another name than its content
 	recordedPath  string // target.path of the last target; empty: none was opened
@@ -340,6 +341,7 @@ func (d *Download) downloadDir(ctx context.Context, c resolve.Candidate) (Got, e
 	defer list.Discard()
 
 	d.revision = nil
+	d.hasHolder = len(c.Holders) > 0
 	d.beginUpdate(ctx, c)
 	defer d.endUpdate()
 

@@ -32,9 +32,10 @@ type relayed struct {
 	data    []byte
 	id      names.What
 	through peer.AddrInfo // its address behind the relay
+	direct  peer.AddrInfo // the address that it does not tell; only set by startRelayed
 }
 
-// hostBehind returns a host that does not listen, and can only be reached through a relay.
+// hostBehind returns a host that tells nobody where it listens, so that it can only be reached through a relay.
 func hostBehind(t *testing.T, relays ...peer.AddrInfo) host.Host {
 	t.Helper()
 	tell := func([]ma.Multiaddr) (addrs []ma.Multiaddr) { // announces the addresses as if the relays were public
@@ -43,25 +44,23 @@ func hostBehind(t *testing.T, relays ...peer.AddrInfo) host.Host {
 		}
 		return addrs
 	}
-	h, err := libp2p.New(libp2p.DisableMetrics(), libp2p.AddrsFactory(tell), libp2p.NoListenAddrs, libp2p.EnableRelay(), libp2p.ForceReachabilityPrivate(),
-		libp2p.EnableAutoRelayWithStaticRelays(relays, autorelay.WithBootDelay(0)))
+	h, err := libp2p.New(libp2p.DisableMetrics(), libp2p.AddrsFactory(tell), libp2p.ListenAddrStrings("/ip4/127.0.0.1/tcp/0"),
+		libp2p.EnableRelay(), libp2p.ForceReachabilityPrivate(), libp2p.EnableAutoRelayWithStaticRelays(relays, autorelay.WithBootDelay(0)))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return h
 }
 
-// startRelayed runs a relay, and a peer behind it that shares a file. With hidden, the peer has no address of
-// its own.
-// startRelay runs a helper that relays connections, and uses no DHT.
-func startRelayed(t *testing.T, c node.RelayConfig, bytes int, sharer node.Config, hidden bool) *relayed {
+// startRelayed runs a relay, and a peer behind it that shares a file.
+func startRelayed(t *testing.T, c node.RelayConfig, bytes int, sharer node.Config) *relayed {
 	t.Helper()
 	relay := librarytest.StartRelay(t, c, "/ip4/127.0.0.1/tcp/0")
 	sharer.Bootstrap = []peer.AddrInfo{relay.AddrInfo()}
-	if hidden {
-		sharer.Host = hostBehind(t, relay.AddrInfo())
-	}
-	return startBehind(t, bytes, sharer, relay)
+	sharer.Host = hostBehind(t, relay.AddrInfo())
+	r := startBehind(t, bytes, sharer, relay)
+	r.direct = peer.AddrInfo{ID: r.ID(), Addrs: sharer.Host.Network().ListenAddresses()}
+	return r
 }
 
 // startBehind runs a peer that shares a file and can be reached through relays.
@@ -105,7 +104,7 @@ func ignore(*librarytest.Peer, report.Progress) {}
 // A relay closes each connection after a certain amount of data.
 func TestGetGoesOnWhenTheRelayEndsAConnection(t *testing.T) {
 	t.Parallel()
-	r := startRelayed(t, node.RelayConfig{Rate: 100 << 20, Circuit: 3 << 20}, 10<<20, node.Config{}, true)
+	r := startRelayed(t, node.RelayConfig{Rate: 100 << 20, Circuit: 3 << 20}, 10<<20, node.Config{})
 	// The data in transit is lost each time a relay closes one of four connections: about 1 MiB, and more on
 	// a busy machine.
 	before := int64(0)
@@ -130,7 +129,7 @@ func TestGetGoesOverToADirectConnection(t *testing.T) {
 	testset.Long(t, "waits for seconds")
 	t.Parallel()
 	const size = 24 << 20
-	r := startRelayed(t, node.RelayConfig{Rate: 4 << 20}, size, node.Config{}, false)
+	r := startRelayed(t, node.RelayConfig{Rate: 4 << 20}, size, node.Config{})
 	direct := make(chan error, 1)
 	var before int64
 	got, _, err := r.get(t, node.Config{}, func(bob *librarytest.Peer, p report.Progress) {
@@ -144,7 +143,7 @@ func TestGetGoesOverToADirectConnection(t *testing.T) {
 		go func() { // in parallel, because this callback blocks the download
 			ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 			defer cancel()
-			err := bob.Dial(ctx, r.AddrInfo())                                                                  // tells it the address
+			err := bob.Dial(ctx, r.direct)                                                                      // tells it the address
 			s, openErr := bob.Open(ctx, r.ID(), wire.MetaProtocol, node.OpenOptions{Redial: true, Relay: true}) // opens a direct connection in addition to the relayed one
 			if openErr == nil {
 				s.Close()
@@ -199,7 +198,7 @@ func TestNoContentThroughARelay(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := startRelayed(t, c.relay, 100, c.sharer, false)
+			r := startRelayed(t, c.relay, 100, c.sharer)
 			for begun := time.Now(); ; {
 				_, _, err := r.get(t, c.getter, ignore)
 				if errors.Is(err, node.ErrRelayOnly) {

@@ -79,10 +79,14 @@ func (d *Download) endUpdate() {
 	d.noted = nil
 }
 
-// earlierListing returns the listing of the last download at the target and its content ID, or nil.
+// earlierListing returns the listing of the last download at the target and its content ID, or nil. The ID is zero if no device
+// has answered for the content. Then the listing is asked for, so that a publisher who is off does not pass for "no change".
 func (d *Download) earlierListing() (*listing.File, content.ID) {
 	if d.noted == nil {
 		return nil, content.ID{}
+	}
+	if !d.hasHolder {
+		return d.noted.Listing, content.ID{}
 	}
 	id, _ := d.noted.IDs()
 	return d.noted.Listing, id
