@@ -41,6 +41,8 @@ type Client struct {
 	via     []peer.AddrInfo    // members to ask if this peer is not a member
 	follows *follower.Follower // set only while Coord.Follow runs, because the group is not in Coord.followed yet
 
+	keepsMajority atomic.Bool // see KeepMajority
+
 	id  pinset.Client // identifies this Client's writes, together with seq
 	seq atomic.Uint64
 }

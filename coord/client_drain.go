@@ -101,6 +101,9 @@ func (g *Group) measureDrainProgress(n *raftnode.Node) (d Draining, noStoreAppli
 		if isEverywhere {
 			continue // in a small group, there is nobody left to move it to
 		}
+		if isAwaited && countKeepers(p, place) >= len(place.Holders) {
+			continue // others stand in for the holders that are offline
+		}
 
 		d.Contents++
 		d.Bytes += p.Size
@@ -109,6 +112,16 @@ func (g *Group) measureDrainProgress(n *raftnode.Node) (d Draining, noStoreAppli
 		}
 	}
 	return d, true
+}
+
+// countKeepers returns how many members have a replica of p, and are able to keep it.
+func countKeepers(p pinset.Pin, place pinset.Placement) (n int) {
+	for _, member := range p.Copies {
+		if slices.Contains(place.Holders, member) || slices.Contains(place.Reserve, member) {
+			n++
+		}
+	}
+	return n
 }
 
 // versionDrainEvery is the time between two counts of earlier versions while something remains, because each count asks the members.

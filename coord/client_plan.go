@@ -29,6 +29,10 @@ func (cl *Client) Plan(ctx context.Context, p Proposal) (plan Plan, before, afte
 		Members: before,
 		Leader:  st.Leader,
 		Admins:  st.Admins,
+		Pins:    st.Pins,
+
+		KeepsOneVoter: st.KeepsOneVoter,
+
 		Up:      map[Peer]bool{},
 		Ready:   map[Peer]bool{},
 		Behind:  map[Peer]bool{},
@@ -37,9 +41,10 @@ func (cl *Client) Plan(ctx context.Context, p Proposal) (plan Plan, before, afte
 	for begun := time.Now(); ; {
 		for p, own := range cl.Poll(ctx, before) {
 			v.Up[p] = true
-			v.Ready[p] = own.Applied >= st.Commit
+			v.Ready[p] = lead.IsReady(own, st.Commit)
 			v.Behind[p] = lead.IsBehind(own, st.Commit)
 			v.Earlier[p] = !own.KeepsVotersOdd
+			v.PromotesLate = v.PromotesLate || (p == st.Leader && !own.PromotesFirst)
 		}
 		if !v.CatchingUp() || time.Since(begun) > readyWait {
 			break

@@ -359,27 +359,39 @@ func (cl *Client) WeakestPins(ctx context.Context) ([]Pin, error) {
 
 // Holdings asks the members that store some pins, or should store them, about their replicas. Members that do
 // not answer within 2 seconds are left out. If no member stores a pin or should store it, Holdings asks all
-// members about this pin, because one of them may share the content.
+// members about this pin, because one of them may share the content. So it does if one may stand in for a silent holder.
 func (cl *Client) Holdings(ctx context.Context, pins []Pin) map[content.ID]map[Peer]Holding {
 	var all []Peer
 	to, _ := cl.listMembersToAsk()
 	for _, m := range to {
 		all = append(all, Peer(m.ID.String()))
 	}
-	ctx, cancel := context.WithTimeout(ctx, wire.PollWait)
-	defer cancel()
 	var newest uint64
 	for _, p := range pins {
 		newest = max(newest, p.Index)
 	}
+
 	found := map[content.ID]map[Peer]Holding{}
+	cl.collectHoldings(ctx, wire.PollWait, idsToAskPerMember(pins, all), newest, found)
+	cl.collectHoldings(ctx, standInWait, idsToAskStandIns(pins, all, found), newest, found)
+	return found
+}
+
+// standInWait is short, because many of the members that could stand in are offline themselves.
+const standInWait = 500 * time.Millisecond
+
+// collectHoldings adds the answers that come in time to found.
+func (cl *Client) collectHoldings(ctx context.Context, wait time.Duration, ask map[Peer][]content.ID, newestPin uint64, found map[content.ID]map[Peer]Holding) {
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+
 	var mu sync.Mutex
 	var tasks errgroup.Group
 	tasks.SetLimit(wire.PollsMax)
-	for p, ids := range idsToAskPerMember(pins, all) {
+	for p, ids := range ask {
 		for part := range slices.Chunk(ids, wire.PageMax) {
 			tasks.Go(func() error {
-				list := cl.askReplicaStatus(ctx, p, part, newest)
+				list := cl.askReplicaStatus(ctx, p, part, newestPin)
 				mu.Lock()
 				defer mu.Unlock()
 				for i, x := range list {
@@ -393,7 +405,28 @@ func (cl *Client) Holdings(ctx context.Context, pins []Pin) map[content.ID]map[P
 		}
 	}
 	tasks.Wait()
-	return found
+}
+
+// idsToAskStandIns returns the content for which each member may stand in, because a holder without a replica has not answered.
+func idsToAskStandIns(pins []Pin, allMembers []Peer, answers map[content.ID]map[Peer]Holding) map[Peer][]content.ID {
+	ask := map[Peer][]content.ID{}
+	for _, p := range pins {
+		owners := slices.Concat(p.Copies, p.Unknown, p.Absent)
+		isSilent := func(member Peer) bool {
+			_, hasAnswered := answers[p.ID][member]
+			return !hasAnswered && !slices.Contains(owners, member)
+		}
+		if len(p.Copies) >= p.Wanted || !slices.ContainsFunc(p.Holders, isSilent) {
+			continue
+		}
+
+		for _, m := range allMembers {
+			if isSilent(m) && !slices.Contains(p.Holders, m) {
+				ask[m] = append(ask[m], p.ID)
+			}
+		}
+	}
+	return ask
 }
 
 // idsToAskPerMember returns the content to ask each member about. If no member stores a pin or is planned to store

@@ -155,16 +155,29 @@ func (cl *Client) Invite(ctx context.Context, as Admission, ttl time.Duration) (
 	return invite.NewToken(l, done.Seed), err
 }
 
+// KeepMajority makes Remove, Leave and RevokeVote fail with ErrConflict if they would leave too few voters online. Plan
+// predicts that, but a voter may go offline in between. A leader up to 0.5.0 does not check it.
+func (cl *Client) KeepMajority() { cl.keepsMajority.Store(true) }
+
 // Remove removes a member, whether it is online or not.
 func (cl *Client) Remove(ctx context.Context, p peer.ID) error {
-	_, err := cl.sendChange(ctx, wire.Request{Op: wire.OpRemove, Peer: Peer(p.String())})
+	if p == cl.c.node.ID() && cl.isLastMember() {
+		return cl.Leave(ctx)
+	}
+	_, err := cl.sendChange(ctx, wire.Request{Op: wire.OpRemove, Peer: Peer(p.String()), KeepMajority: cl.keepsMajority.Load()})
 	return err
 }
 
 // Leave removes this peer from the group. It returns when this peer has stopped taking part in the group, so
-// that it can join again immediately.
+// that it can join again immediately. The last member ends the group, whose replicas become leftovers.
 func (cl *Client) Leave(ctx context.Context) error {
-	a, err := cl.sendChange(ctx, wire.Request{Op: wire.OpLeave})
+	if cl.isLastMember() {
+		if hasEnded, err := cl.c.endGroup(ctx, cl.group); hasEnded || err != nil {
+			return err
+		}
+	}
+
+	a, err := cl.sendChange(ctx, wire.Request{Op: wire.OpLeave, KeepMajority: cl.keepsMajority.Load()})
 	g, notMember := cl.c.groupByID(cl.group)
 	if notMember != nil {
 		return err
@@ -189,15 +202,15 @@ func (cl *Client) Revoke(ctx context.Context, p peer.ID, role Roles) error {
 	return err
 }
 
-// GrantVote lets a member vote. It gets the vote as soon as the number of voters can stay odd. A leader of version 0.1.0
-// answers GrantVote and RevokeVote with ErrInvalid.
+// GrantVote lets a member vote. It gets the vote as soon as the number of voters can stay odd, also if Status.KeepsOneVoter
+// was set. A leader of version 0.1.0 answers GrantVote and RevokeVote with ErrInvalid.
 func (cl *Client) GrantVote(ctx context.Context, p peer.ID) error {
 	_, err := cl.sendChange(ctx, wire.Request{Op: wire.OpVote, Peer: Peer(p.String())})
 	return err
 }
 
 // RevokeVote takes a member's vote, so that the group works while that member is offline. The member still pins and stores
-// replicas. Errors: ErrNotFound if it may not vote, and ErrDenied for the last voter.
+// replicas. If one voter is left, Status.KeepsOneVoter is set. Errors: ErrNotFound if it may not vote, and ErrDenied for the last voter.
 func (cl *Client) RevokeVote(ctx context.Context, p peer.ID) error {
 	members, _, err := cl.Members(ctx, ReadOptions{})
 	if err != nil {
@@ -214,7 +227,7 @@ func (cl *Client) RevokeVote(ctx context.Context, p peer.ID) error {
 			}
 		}
 	}
-	_, err = cl.sendChange(ctx, wire.Request{Op: wire.OpUnvote, Peer: members[i].Peer})
+	_, err = cl.sendChange(ctx, wire.Request{Op: wire.OpUnvote, Peer: members[i].Peer, KeepMajority: cl.keepsMajority.Load()})
 	if err == nil {
 		cl.awaitLossOfVote(ctx, members[i].Peer)
 	}

@@ -28,7 +28,7 @@
 // stores no replicas:
 //
 //	c, err := coord.Open(n, coord.Config{Store: library}) // before n.Run
-//	go c.Run(ctx)                                         // an error is fatal to the process
+//	go c.Run(ctx)
 //	c.Close()
 //
 // A peer that is not a member can follow a group: see Coord.Follow. It needs the group's Link, and a role,
@@ -194,7 +194,6 @@ type Coord struct {
 	closeStreams context.CancelFunc
 
 	added            chan struct{} // capacity 1; signals that Run has to start a group that was added
-	failed           chan error    // capacity 1; receives the error of a failing disk, see Failed
 	joiners          chan struct{} // semaphore: at most wire.JoinersMax streams of peers that want to join
 	strangerOpenings chan struct{} // semaphore: at most wire.OpeningsMax streams that unknown peers are opening
 
@@ -223,7 +222,7 @@ func Open(n *node.Node, config Config) (*Coord, error) {
 	}
 	c := &Coord{node: n, me: pinset.Peer(n.ID().String()), config: config, dir: filepath.Join(config.Dir, record.Dir),
 		log: cmp.Or(config.Log, slog.New(slog.DiscardHandler)), wall: time.Now,
-		added: make(chan struct{}, 1), failed: make(chan error, 1),
+		added:   make(chan struct{}, 1),
 		joiners: make(chan struct{}, wire.JoinersMax), strangerOpenings: make(chan struct{}, wire.OpeningsMax),
 		sim:    simSettings{carrier: newStreamCarrier},
 		groups: map[GroupID]*Group{}, runs: map[GroupID]bool{}}
@@ -281,7 +280,7 @@ func (c *Coord) openGroups() error {
 	return nil
 }
 
-// Run runs all groups until ctx ends or Close is called. An error is fatal to the process: see Group.Run.
+// Run runs all groups until ctx ends or Close is called: see Group.Run.
 // Call it once.
 func (c *Coord) Run(ctx context.Context) (err error) {
 	ctx, end, err := c.life.Run(ctx)
@@ -309,9 +308,8 @@ func (c *Coord) Run(ctx context.Context) (err error) {
 	return tasks.Wait()
 }
 
-// Failed returns a channel that receives the error if the disk with a group's log fails or hangs. Run may
-// then wait for the disk forever, so the process should exit without waiting for Run.
-func (c *Coord) Failed() <-chan error { return c.failed }
+// Failed returns a channel that never receives, because a disk that fails or hangs stops only its group: see Group.Err.
+func (c *Coord) Failed() <-chan error { return nil }
 
 func (c *Coord) takeUnstartedGroups() []*Group {
 	c.mu.Lock()
@@ -327,7 +325,7 @@ func (c *Coord) takeUnstartedGroups() []*Group {
 }
 
 // Close ends Run, all streams and all other work, and waits for them. Afterwards, methods return ErrClosed.
-// Close may be called twice. It hangs if the disk with a group's log hangs: see Failed.
+// Close may be called twice.
 func (c *Coord) Close() error {
 	return c.life.Close(func() error {
 		c.closeStreams()

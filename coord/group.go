@@ -27,8 +27,9 @@ import (
 const quorumWait = 4 * time.Second
 
 var (
-	errStarting = fmt.Errorf("%w: it is starting", ErrStopped)
-	errEnded    = fmt.Errorf("%w: it has stopped", ErrStopped)
+	errStarting  = fmt.Errorf("%w: it is starting", ErrStopped)
+	errEnded     = fmt.Errorf("%w: it has stopped", ErrStopped)
+	errDiskHangs = fmt.Errorf("%w: it waits for its disk", ErrStopped)
 )
 
 // Group is this peer's membership of one group. It has these states:

@@ -22,8 +22,8 @@ import (
 // the disk is full or read-only, or if permissions are missing. If the log has a command of a newer version,
 // the member waits for an update of this program.
 //
-// If a disk fails or hangs, the whole peer stops, because calls to the disk may never return. The data on the
-// disk can only be trusted after a restart has read it again.
+// So it does after an I/O error. It then acknowledges nothing until it has read its log from the disk again. A slow write is no
+// problem of this kind: it waits, while the other voters replace a leader.
 var (
 	// ErrHalted is returned while this member is stopped because of a problem. The member continues
 	// automatically when the problem is solved.
@@ -34,11 +34,6 @@ var (
 
 // haltPause is the time after which a member that has stopped tries to continue.
 const haltPause = 5 * time.Second
-
-func mustStopOwnPeer(err error) bool {
-	_, damaged := errors.AsType[*raftlog.DamagedError](err)
-	return errors.Is(err, raftlog.ErrStopped) && !raftlog.IsFull(err) && !raftlog.IsReadOnly(err) && !damaged
-}
 
 func (g *Group) haltOnError(err error) {
 	why := fmt.Errorf("%w: %w", ErrHalted, err)

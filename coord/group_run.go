@@ -3,9 +3,9 @@ package coord
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
@@ -20,10 +20,10 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Run takes part in the group until ctx ends. Then it hands over leadership if necessary, and returns nil. An
-// error means that the disk fails or hangs. The process has to end then.
+// Run takes part in the group until ctx ends. Then it hands over leadership if necessary, and returns nil, unless the log
+// can't be closed.
 //
-// Other problems stop only this member: see group_halt.go. If its log is damaged, or its state differs from
+// A problem stops only this member: see group_halt.go. If its log is damaged, or its state differs from
 // the leader's, the member gives up its vote, and starts again as a learner. If that is not possible, it
 // stays stopped, and Err returns the reason.
 //
@@ -119,8 +119,6 @@ func (g *Group) runMemberRepeatedly(ctx context.Context) error {
 		case isRestart(err): // the next round of the loop starts the member again
 		case errors.Is(err, ErrDamaged), errors.Is(err, ErrUnreadable):
 			g.setStopError(err)
-		case err != nil && mustStopOwnPeer(err):
-			return fmt.Errorf("group %q: %w", g.Name(), err)
 		case err != nil:
 			g.haltOnError(err)
 		}
@@ -164,14 +162,25 @@ func (g *Group) runMemberUntilRestart(ctx context.Context) error {
 	if closed := n.Close(ctx.Err() != nil && err == nil && !g.abrupt.Load()); err == nil {
 		err = closed
 	}
+	g.awaitClosedLog(ctx, n)
 	return err
+}
+
+// awaitClosedLog keeps the member stopped while a write of its last run hangs.
+func (g *Group) awaitClosedLog(ctx context.Context, n *raftnode.Node) {
+	select {
+	case <-n.Closed():
+	default:
+		g.setRaft(nil, errDiskHangs)
+		chans.Await(ctx, n.Closed())
+	}
 }
 
 func (g *Group) openRaft() (*raftnode.Node, error) {
 	parts := g.c.sim
 	return raftnode.Open(raftnode.Config{
 		Group: pinset.Digest(g.id), Dir: g.dir, Log: g.log, Carrier: parts.carrier(g),
-		Bootstrap: g.groupFile().Founding != nil, Votes: g.mayVote, OnMembers: g.leader.Wake,
+		Bootstrap: g.groupFile().Founding != nil, Joined: g.groupFile().Joined, Votes: g.mayVote, OnMembers: g.leader.Wake,
 		Raftlog: parts.raftlog, SnapshotThreshold: parts.snapshotThreshold, TrailingLogs: parts.trailingLogs,
 	})
 }
@@ -181,9 +190,6 @@ func (g *Group) runWithRaft(ctx context.Context, n *raftnode.Node) error {
 	tasks, ctx := errgroup.WithContext(ctx)
 	tasks.Go(func() error {
 		err := n.Run(ctx)
-		if err != nil && mustStopOwnPeer(err) {
-			chans.TrySend(g.c.failed, fmt.Errorf("group %q: %w", g.Name(), err)) // the first error is enough
-		}
 		if err != nil || ctx.Err() != nil {
 			return err
 		}
@@ -342,15 +348,18 @@ func (g *Group) mayVote(p pinset.Peer) bool {
 		if n.HasVote(p) {
 			return true // a removed member can still lead while it is in Raft's configuration
 		}
-		founded := false
+		isCurrent := false
 		votes := false
 		n.FSM.View(func(s *pinset.State) {
-			_, founded = s.Group()
+			isCurrent = g.hasCaughtUpWithJoin(s)
 			x, member := s.Member(p)
 			votes = member && isOrWillBeVoter(x)
 		})
-		if founded {
-			return votes || g.isConfirmedVoter(p)
+		if g.isConfirmedVoter(p) {
+			return true
+		}
+		if isCurrent {
+			return votes
 		}
 	}
 	f := g.groupFile()
@@ -365,7 +374,7 @@ func (g *Group) isConfirmedVoter(p pinset.Peer) bool {
 
 const inquireEvery = time.Second
 
-// askAboutUnknownVoters asks the voters about peers that opened a Raft stream, but are not voters as far as
+// askAboutUnknownVoters asks the members about peers that opened a Raft stream, but are not voters as far as
 // this member knows. One of these peers may have joined and become the leader while this member was offline. If this
 // member refused the leader, it would never receive new log entries.
 func (g *Group) askAboutUnknownVoters(ctx context.Context) error {
@@ -387,19 +396,29 @@ func (g *Group) askAboutUnknownVoters(ctx context.Context) error {
 	}
 }
 
+// othersConfirmVoter believes one voter or admin. All of those may have been replaced, so it also believes most of the other members.
 func (g *Group) othersConfirmVoter(ctx context.Context, p pinset.Peer) bool {
-	for _, to := range g.otherMembers() {
-		if name := pinset.Peer(to.ID.String()); name == p || !g.mayVote(name) {
-			continue
+	others := slices.DeleteFunc(g.otherMembers(), func(m peer.AddrInfo) bool { return pinset.Peer(m.ID.String()) == p })
+	admins := g.groupFile().Admins
+
+	ctx, cancel := context.WithTimeout(ctx, wire.StatusPollWait)
+	defer cancel()
+	var confirmed atomic.Int64
+	var isBelieved atomic.Bool
+	forEachConcurrently(others, wire.PollsMax, func(m peer.AddrInfo) {
+		name := pinset.Peer(m.ID.String())
+		a, err := g.askMember(ctx, name, wire.Request{Op: wire.OpStatus})
+		if err != nil || a.Status == nil || !slices.Contains(a.Status.Voters, p) {
+			return
 		}
-		call, cancel := context.WithTimeout(ctx, wire.StatusPollWait)
-		a, err := g.askMember(call, pinset.Peer(to.ID.String()), wire.Request{Op: wire.OpStatus})
-		cancel()
-		if err == nil && a.Status != nil && slices.Contains(a.Status.Voters, p) {
-			return true
+
+		isMajority := confirmed.Add(1) > int64(max(1, len(others)/2))
+		if isMajority || g.mayVote(name) || slices.Contains(admins, name) {
+			isBelieved.Store(true)
+			cancel()
 		}
-	}
-	return false
+	})
+	return isBelieved.Load()
 }
 
 func isOrWillBeVoter(m pinset.Member) bool { return m.MayVote || m.Vote == pinset.Voter }

@@ -1,6 +1,7 @@
 package coord
 
 import (
+	"errors"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -76,6 +77,10 @@ func TestAdminVotesAloneAfterTheLossOfAThirdVoter(t *testing.T) {
 				w.pin(0, id, "a")
 				w.isolate(1, false)
 				w.join(3, AsVoter)
+				if how == "revoke" {
+					w.expectVoters(0, 0)
+					w.mustChange(admin.GrantVote(t.Context(), w.peers[3].n.ID()))
+				}
 				w.expectVoters(0, 0, 1, 3)
 			})
 		}
@@ -155,4 +160,137 @@ func TestVotersThatLoseTheirVotesAtOnceLeaveOne(t *testing.T) {
 		w.expectVoters(1, 1)
 		w.pin(1, id, "a")
 	})
+}
+
+func TestSuccessorVotesBeforeAVoterGoes(t *testing.T) {
+	for _, how := range []string{"leave", "remove", "revoke"} {
+		for _, leader := range []int{0, 2} {
+			synctest.Test(t, func(t *testing.T) {
+				t.Logf("%s, while peer %d leads", how, leader)
+				w := newWorld(t, 4)
+				groups := w.createGroup(3)
+				id := groups[0].ID()
+				w.passLeadTo(groups, leader)
+				w.join(3, AsVoter)
+				w.peers[1].crash(t)
+
+				switch how {
+				case "leave":
+					w.mustChange(w.peers[2].Client(id).Leave(t.Context()))
+				case "remove":
+					w.mustChange(w.peers[0].Client(id).Remove(t.Context(), w.peers[2].n.ID()))
+				case "revoke":
+					w.mustChange(w.peers[0].Client(id).RevokeVote(t.Context(), w.peers[2].n.ID()))
+				}
+				w.expectVoters(0, 0, 1, 3)
+				w.pin(3, id, "a")
+			})
+		}
+	}
+}
+
+func TestLeaderKeepsTheMajorityIfThePlanIsOutdated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 4)
+		groups := w.createGroup(3)
+		id := groups[0].ID()
+		w.passLeadTo(groups, 0)
+		w.join(3, AsVoter)
+		w.peers[1].crash(t)
+		w.peers[3].crash(t)
+
+		cl := w.peers[2].Client(id)
+		cl.KeepMajority()
+		if err := cl.Leave(t.Context()); !errors.Is(err, ErrConflict) {
+			t.Errorf("Leave = %v, want ErrConflict", err)
+		}
+		w.expectVoters(0, 0, 1, 2)
+	})
+}
+
+func TestOneVoterLasts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const ann, nas, kid, gran, newNAS = 0, 1, 2, 3, 4
+		w := newWorld(t, 5)
+		id := w.createGroup(1)[0].ID()
+		admin := w.peers[ann].Client(id)
+		w.join(nas, AsVoter)
+		w.mustChange(admin.RevokeVote(t.Context(), w.peers[ann].n.ID()))
+		w.join(kid, AsVoter)
+		w.join(gran, AsVoter)
+		w.expectVoters(ann, nas)
+
+		w.mustChange(admin.Remove(t.Context(), w.peers[gran].n.ID()))
+		w.join(newNAS, AsVoter)
+		w.expectVoters(ann, nas)
+
+		w.mustChange(w.peers[nas].Client(id).Leave(t.Context()))
+		w.join(gran, AsVoter)
+		w.expectVoters(ann, newNAS)
+
+		w.mustChange(admin.GrantVote(t.Context(), w.peers[kid].n.ID()))
+		w.expectVoters(ann, newNAS, kid, gran)
+	})
+}
+
+func TestRemovalAndRecoveryDoNotKeepOneVoter(t *testing.T) {
+	for _, how := range []string{"remove", "recover"} {
+		synctest.Test(t, func(t *testing.T) {
+			t.Log(how)
+			w := newWorld(t, 6)
+			id := w.createGroup(3)[0].ID()
+			admin := w.peers[0].Client(id)
+			w.join(3, AsVoter)
+			w.mustChange(admin.RevokeVote(t.Context(), w.peers[3].n.ID()))
+			w.expectVoters(0, 0, 1, 2)
+
+			if how == "remove" {
+				w.mustChange(admin.Remove(t.Context(), w.peers[1].n.ID()))
+				w.expectVoters(0, 0)
+				w.mustChange(admin.Remove(t.Context(), w.peers[2].n.ID()))
+			} else {
+				w.peers[1].crash(t)
+				w.peers[2].crash(t)
+				time.Sleep(10 * time.Second)
+				survey, err := w.peers[0].Survey(t.Context(), id)
+				w.mustChange(err)
+				_, err = w.peers[0].Recover(t.Context(), id, RecoverOptions{Seen: survey.Members[0], Behind: true})
+				w.mustChange(err)
+			}
+
+			w.join(4, AsVoter)
+			w.join(5, AsVoter)
+			w.expectVoters(0, 0, 4, 5)
+		})
+	}
+}
+
+func TestSleeperFollowsAVoterThatHasReplacedTheOnlyOne(t *testing.T) {
+	for _, witness := range []string{"an admin", "most members"} {
+		synctest.Test(t, func(t *testing.T) {
+			t.Log(witness)
+			const nas, sleeper, ann, bob, newNAS = 0, 1, 2, 3, 4
+			w := newWorld(t, 5)
+			id := w.createGroup(1)[0].ID()
+			admin := w.peers[nas].Client(id)
+			w.join(ann, AsStorage)
+			if witness == "an admin" {
+				w.mustChange(admin.Grant(t.Context(), w.peers[ann].n.ID(), RoleAdmin))
+			} else {
+				w.join(bob, AsStorage)
+			}
+			w.join(sleeper, AsStorage)
+			time.Sleep(time.Second)
+			w.peers[sleeper].crash(t)
+
+			w.join(newNAS, AsVoter)
+			w.mustChange(admin.Grant(t.Context(), w.peers[newNAS].n.ID(), RoleAdmin))
+			w.mustChange(admin.Leave(t.Context()))
+			w.expectVoters(newNAS, newNAS)
+			w.peers[nas].crash(t)
+
+			w.peers[sleeper].start(t)
+			w.expectVoters(sleeper, newNAS)
+		})
+	}
 }

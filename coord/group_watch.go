@@ -65,11 +65,22 @@ func (g *Group) watchMembership(ctx context.Context, n *raftnode.Node) error {
 	}
 }
 
+// hasCaughtUpWithJoin reports whether the state includes the command by which this peer became a member. An older one may have
+// other voters, and an earlier membership or removal of this peer. Until then, group.json says who is in the group.
+func (g *Group) hasCaughtUpWithJoin(s *pinset.State) bool {
+	_, isFounded := s.Group()
+	return isFounded && s.Index() >= g.groupFile().Joined
+}
+
 func (g *Group) saveMembers(n *raftnode.Node) error {
 	var r record.File
-	n.FSM.View(func(s *pinset.State) { r = rosterFromState(s, g.c.selfPeer()) })
+	n.FSM.View(func(s *pinset.State) {
+		if g.hasCaughtUpWithJoin(s) {
+			r = rosterFromState(s, g.c.selfPeer())
+		}
+	})
 	if r.Epoch == 0 {
-		return nil // the command that founds the group was not applied yet
+		return nil
 	}
 	r.Voters = n.Voters()
 	return g.updateGroupFile(func(f *record.File) {
@@ -103,7 +114,7 @@ func (g *Group) keepOwnAddrsUpdated(ctx context.Context, n *raftnode.Node) error
 		own, member := n.FSM.Member(g.c.selfPeer())
 		known := slices.Sorted(slices.Values(own.Addrs))
 		now := g.c.ownAddrs()
-		if !member || len(now) == 0 || slices.Equal(known, slices.Sorted(slices.Values(now))) {
+		if !member || !n.CaughtUp() || len(now) == 0 || slices.Equal(known, slices.Sorted(slices.Values(now))) {
 			continue
 		}
 		if _, err := client.sendChange(ctx, wire.Request{Op: wire.OpUpdate, Addrs: now}); err != nil && ctx.Err() == nil && !Unavailable(err) { // do not log a missing leader, because logProblems does
@@ -134,7 +145,7 @@ func (g *Group) findOwnRemoval(n *raftnode.Node) *record.Removal {
 	self := g.c.selfPeer()
 	applied := n.FSM.View(func(s *pinset.State) {
 		t, removed := s.Tombstone(self)
-		if _, member := s.Member(self); removed && !member {
+		if _, member := s.Member(self); removed && !member && g.hasCaughtUpWithJoin(s) {
 			r = &record.Removal{By: t.By, Index: t.Index}
 		}
 	})

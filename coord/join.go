@@ -155,9 +155,12 @@ func (g *Group) awaitCondition(ctx context.Context, done func(*raftnode.Node) bo
 	}
 }
 
-func (g *Group) isSelfInState(n *raftnode.Node) bool {
-	_, member := n.FSM.Member(g.c.selfPeer())
-	return member
+func (g *Group) isSelfInState(n *raftnode.Node) (isMember bool) {
+	n.FSM.View(func(s *pinset.State) {
+		_, isMember = s.Member(g.c.selfPeer())
+		isMember = isMember && g.hasCaughtUpWithJoin(s)
+	})
+	return isMember
 }
 
 // Join makes this peer a member of the group of an invitation. name is the group's name on this peer; ""

@@ -143,7 +143,7 @@ const (
 // HealthOf computes the state of a pin's replicas from the map that Client.Holdings returns for the pin.
 func HealthOf(p Pin, has map[Peer]Holding) PinHealth { return replica.HealthOf(p, has) }
 
-// ListVolunteers returns the members that try to store a pin although the plan has no room for it: see Holding.Volunteers.
+// ListVolunteers returns the members that try to store a pin although they are no holders: see Holding.Volunteers and StandsIn.
 // It is for p2pshare itself, and may change.
 func ListVolunteers(p Pin, has map[Peer]Holding) []Peer { return replica.ListVolunteers(p, has) }
 
@@ -156,6 +156,13 @@ func ParseToken(s string) (Token, error) { return invite.ParseToken(s) }
 // VerifyBackup reads a complete backup and describes it. It returns ErrBackup if the content differs from
 // what was signed. The caller has to decide whether to trust the signer.
 func VerifyBackup(r io.Reader) (Backup, error) { return backup.Verify(r) }
+
+// SuccessorText describes a member that is invited while Status.KeepsOneVoter is set. It is for p2pshare itself, and may change.
+const SuccessorText = lead.SuccessorText
+
+// IsBookkeeping reports whether the leader has made a change only to remember something, so that people need not see it.
+// It is for p2pshare itself, and may change.
+func IsBookkeeping(c Change) bool { return pinset.Change(c).IsAboutMark() }
 
 // Waiting explains why the learner m has no vote yet. It returns "" if m is not waiting for a vote. The
 // parameter members must contain all members of the group.

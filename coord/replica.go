@@ -330,7 +330,7 @@ func (g *Group) mayWantReplica(id content.ID, p replica.Purpose) bool {
 		return f.Split != nil // after a split, the user may still decide that this side of the group continues
 	}
 	n, err := g.activeNode()
-	if err != nil || !n.CaughtUp() {
+	if r := g.replicator.Load(); err != nil || !n.CaughtUp() || r == nil || !r.HasJudged() {
 		return true
 	}
 	state, _ := n.Plan()

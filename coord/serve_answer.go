@@ -63,6 +63,9 @@ func (g server) dispatchRequest(ctx context.Context, from pinset.Peer, streamNon
 	if !n.Leads() {
 		return g.forwardToLeader(ctx, n, origin, r)
 	}
+	if n.IsBeingReplaced() {
+		return wire.Answer{}, errDiskHangs // the client asks the others, which elect a new leader
+	}
 	switch {
 	case r.Op == wire.OpReport:
 		return g.leader.HandleReport(n, origin.peer, r)
@@ -153,7 +156,7 @@ func (g server) serveFastPath(from pinset.Peer, r wire.Request, answered func(a 
 		return false
 	}
 	n, err := g.activeNode()
-	if err != nil || !n.Leads() || !n.Fenced() {
+	if err != nil || !n.Leads() || !n.Fenced() || n.Log.Hangs() {
 		return false
 	}
 
@@ -210,24 +213,11 @@ func (g server) executeWrite(ctx context.Context, n *raftnode.Node, origin reque
 		return wire.Answer{}, err
 	}
 
-	if r.Op == wire.OpLeave || r.Op == wire.OpRemove || r.Op == wire.OpUnvote {
-		unlock, err := g.leader.LockVotes(ctx)
-		if err != nil {
-			return wire.Answer{}, err
-		}
-		defer unlock()
+	commit := g.commitUnlessRepeated
+	if mayChangeVoters(r.Op) {
+		commit = g.commitChangeOfVoters
 	}
-
-	self := g.c.selfPeer()
-	leaves := (r.Op == wire.OpLeave && origin.peer == self) || (r.Op == wire.OpRemove && r.Peer == self)
-	losesVote := r.Op == wire.OpUnvote && r.Peer == self
-	if leaves || losesVote {
-		if err := g.leader.PromoteSuccessor(ctx, n, origin.peer, leaves); err != nil {
-			return wire.Answer{}, err
-		}
-	}
-
-	result, err := g.commitUnlessRepeated(ctx, n, origin, r)
+	result, err := commit(ctx, n, origin, r)
 	if errors.Is(err, ErrDiskFull) && g.diskFull.shouldTransferLeadership(time.Now()) && n.HasOtherVoters() {
 		g.log.Warn("this member's disk is full: it hands over the lead")
 		if n.TransferLeadershipToAny(ctx) == nil {
@@ -332,7 +322,10 @@ func (g server) answerStatus(n *raftnode.Node, origin requestOrigin) (wire.Answe
 		DiskFull: g.c.isDiskFull(),
 		DiskAway: g.c.copies != nil && g.c.copies.IsUnmounted(),
 
+		DiskHangs: n.Log.Hangs(),
+
 		KeepsVotersOdd: true,
+		PromotesFirst:  true,
 	}
 	if r := g.replicator.Load(); r != nil {
 		st.DiskBroken = !st.DiskAway && r.HasProblem(report.ProblemDisk)
@@ -346,9 +339,9 @@ func (g server) answerStatus(n *raftnode.Node, origin requestOrigin) (wire.Answe
 
 	var err error
 	n.FSM.View(func(s *pinset.State) {
-		info, founded := s.Group()
+		info, _ := s.Group()
 		known := origin.peer == g.c.selfPeer() // this peer may always read its own status, even if it is not in the state yet
-		if !founded {                          // a new member has no state yet, but must answer the leader, which asks for its progress
+		if !g.hasCaughtUpWithJoin(s) {         // a new member has no state yet, but must answer the leader, which asks for its progress
 			known = known || slices.ContainsFunc(g.groupFile().Members, func(k record.KnownMember) bool { return k.Peer == origin.peer })
 		}
 		if !known {
@@ -364,6 +357,7 @@ func (g server) answerStatus(n *raftnode.Node, origin requestOrigin) (wire.Answe
 		st.Admins = counts.Admins
 		st.Open = s.ReadingOpen()
 		st.Grace = s.Grace().Milliseconds()
+		st.KeepsOneVoter = s.KeepsOneVoter()
 	})
 
 	st.Applied = n.AppliedIndex()

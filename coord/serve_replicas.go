@@ -33,6 +33,7 @@ func (g server) answerReplicaQuery(n *raftnode.Node, origin requestOrigin, r wir
 	a.KeepsFirst = a.KeepsVersions
 	q := replicaQuery{Request: r, c: g.c, replicator: g.replicator.Load(), usage: g.c.copies.Store.Usage(), isBehind: applied < r.After}
 	q.state, q.plan = n.Plan()
+	q.hasLeader = n.Leader() != ""
 	if q.usage.Free >= 0 {
 		q.usage.Free += g.c.copies.Reclaimable()
 	}
@@ -61,6 +62,7 @@ type replicaQuery struct {
 	plan       *pinset.Plan
 	usage      share.Usage
 	isBehind   bool // this member has not applied the newest pin that the caller knows
+	hasLeader  bool
 }
 
 // addVersions adds a page of the versions of the requested name to an answer.
@@ -85,6 +87,8 @@ func (q replicaQuery) describeHolding(id content.ID) Holding {
 		return x
 	}
 	x.Volunteers = (!pinned && q.isBehind) || q.replicator.Volunteers(q.plan, id)
+	x.StandsIn = q.replicator.StandsIn(q.plan, id)
+	x.CanStandIn = q.hasLeader && q.replicator.CanStandIn(q.plan, id)
 	if x.Verified == 0 {
 		x.Problem = q.replicator.Problem(id)
 		if q.usage.NotMounted != nil {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -21,6 +22,7 @@ type simDisk struct {
 	mu    sync.Mutex // held during one write
 	dead  bool
 	full  bool
+	fails bool          // fsyncs return an error, and what they should have written is lost
 	hang  chan struct{} // fsyncs wait until it is closed; nil: they do not hang
 	files []*simFile
 }
@@ -53,6 +55,12 @@ func (d *simDisk) setFull(full bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.full = full
+}
+
+func (d *simDisk) setFailing(fails bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.fails = fails
 }
 
 // setHang makes fsyncs hang, or releases them.
@@ -152,6 +160,13 @@ func (f *simFile) Sync() error {
 	defer f.d.mu.Unlock()
 	if f.d.dead {
 		return errDead
+	}
+	if f.d.fails {
+		for _, w := range slices.Backward(f.unsynced) {
+			f.WritableFile.WriteAt(w.old, w.off)
+		}
+		f.unsynced = nil
+		return syscall.EIO
 	}
 	f.unsynced = nil
 	return nil

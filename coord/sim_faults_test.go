@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -74,27 +75,81 @@ func TestLeaderWhoseDiskHangsIsReplacedAndComesBack(t *testing.T) {
 	})
 }
 
-func TestMemberWhoseDiskHangsForGoodEnds(t *testing.T) {
+func TestLeaderWhoseDiskHangsForAnHourWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, groups, lead := newFaultTest(t)
-		n, err := groups[lead].activeNode()
-		if err != nil {
-			t.Fatal(err)
-		}
 		s.disks[lead].setHang(true)
 		defer s.disks[lead].setHang(false)
-		hung := time.Now()
 		s.pin(1)
-		select {
-		case <-s.peers[lead].ended:
-		case <-time.After(20 * time.Second):
-			t.Fatal("Run goes on while the disk hangs for good")
+		cl := s.peers[lead].Client(s.id)
+
+		for i := range 6 {
+			time.Sleep(10 * time.Minute)
+			if st, _, err := cl.Status(t.Context()); err != nil || !st.DiskHangs {
+				t.Fatalf("Status = %+v, %v, want a disk that hangs", st, err)
+			}
+			if _, err := cl.Pin(t.Context(), pinOf(fmt.Sprint("meanwhile", i))); err != nil {
+				t.Fatalf("pin on the member whose disk hangs: %v", err)
+			}
 		}
-		t.Logf("Run has ended after %s", time.Since(hung))
-		s.endStopped()
-		n.Log.Close() // waits for the disk
-		s.restart(lead)
-		s.settle("all are equal", func() bool { return s.hashesAgree(s.groups()) })
+
+		s.disks[lead].setHang(false)
+		s.eventually("all are equal", func() bool { return s.hashesAgree(groups) })
+	})
+}
+
+func TestOnlyVoterWaitsForItsDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSimulation(t, 2, rand.New(rand.NewPCG(1, 1)), true)
+		s.id = s.createGroup(1)[0].ID()
+		s.join(1, AsVoter)
+
+		for i := range s.peers {
+			s.hang(0, 12*time.Second)
+			if _, err := s.peers[i].Client(s.id).Pin(t.Context(), pinOf(fmt.Sprint("slow", i))); err != nil {
+				t.Errorf("pin at peer %d, with a disk that needs 12 s: %v", i, err)
+			}
+		}
+
+		s.disks[0].setHang(true)
+		defer s.disks[0].setHang(false)
+		for i := range 100 { // more than Raft's queues hold
+			began := time.Now()
+			ctx, cancel := s.within(2)
+			_, err := s.peers[0].Client(s.id).Pin(ctx, pinOf(fmt.Sprint("never", i)))
+			cancel()
+			ctx, cancel = s.within(2)
+			s.peers[0].Client(s.id).Members(ctx, ReadOptions{}) // only the time matters
+			cancel()
+			if took := time.Since(began); err == nil || took > 5*time.Second {
+				t.Fatalf("pin = %v after %v, want a timeout", err, took)
+			}
+		}
+
+		if err := s.peers[0].stop(); err != nil {
+			t.Errorf("stop while the disk hangs: %v", err)
+		}
+	})
+}
+
+func TestMemberReadsItsLogAgainAfterAnIOError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, groups, lead := newFaultTest(t)
+		hurt, other := (lead+1)%3, (lead+2)%3
+		s.cutOff(other, refused)
+		s.disks[hurt].setFailing(true)
+
+		ctx, cancel := s.within(20)
+		defer cancel()
+		if _, err := s.peers[lead].Client(s.id).Pin(ctx, pinOf("unsafe")); err == nil {
+			t.Error("a pin was acknowledged by a member whose disk fails")
+		}
+		s.eventually("it says why", func() bool { return errors.Is(groups[hurt].Err(), syscall.EIO) })
+
+		s.disks[hurt].setFailing(false)
+		s.eventually("the two decide again", func() bool { return s.pin(2) })
+		s.cutOff(other, whole)
+		s.eventually("all are equal", func() bool { return s.hashesAgree(groups) })
 	})
 }
 

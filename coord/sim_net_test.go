@@ -33,6 +33,7 @@ type simNet struct {
 	mu       sync.Mutex
 	cuts     map[[2]peer.ID]cut                 // guarded by mu; keys are sender and receiver
 	off      map[peer.ID]cut                    // guarded by mu: peers that are offline, and how their links are cut
+	delays   map[peer.ID]time.Duration          // guarded by mu: how long entries and snapshots travel to a peer
 	carriers map[raft.ServerAddress]*simCarrier // guarded by mu: open carriers
 	peers    map[raft.ServerAddress]peer.ID     // guarded by mu: all peers so far
 	streams  map[*simStream]struct{}            // guarded by mu: open streams
@@ -40,7 +41,7 @@ type simNet struct {
 }
 
 func newSimNet() *simNet {
-	return &simNet{cuts: map[[2]peer.ID]cut{}, off: map[peer.ID]cut{},
+	return &simNet{cuts: map[[2]peer.ID]cut{}, off: map[peer.ID]cut{}, delays: map[peer.ID]time.Duration{},
 		carriers: map[raft.ServerAddress]*simCarrier{}, peers: map[raft.ServerAddress]peer.ID{}, streams: map[*simStream]struct{}{}}
 }
 
@@ -57,6 +58,18 @@ func (n *simNet) setOff(p peer.ID, c cut) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.off[p] = c
+}
+
+func (n *simNet) setDelay(to peer.ID, d time.Duration) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.delays[to] = d
+}
+
+func (n *simNet) delayTo(p peer.ID) time.Duration {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.delays[p]
 }
 
 // set changes one direction of a link. Streams end if the link is refused.
@@ -256,6 +269,13 @@ func (c *simCarrier) exchange(to raft.ServerAddress, command any, data io.Reader
 	if err := target.admit(c); err != nil {
 		return nil, err
 	}
+	if delay := c.net.delayTo(p); delay > 0 && carriesEntries(command) {
+		select {
+		case <-time.After(delay):
+		case <-mine:
+			return nil, net.ErrClosed
+		}
+	}
 	a, err := target.take(command, data, c.timeout, mine, theirs)
 	if err != nil {
 		return nil, err
@@ -316,6 +336,14 @@ func (c *simCarrier) take(command any, data io.Reader, timeout time.Duration, mi
 }
 
 // isHeartbeat has the same condition as Raft's network transport.
+func carriesEntries(command any) bool {
+	if r, is := command.(*raft.AppendEntriesRequest); is {
+		return len(r.Entries) > 0
+	}
+	_, is := command.(*raft.InstallSnapshotRequest)
+	return is
+}
+
 func isHeartbeat(command any) bool {
 	a, ok := command.(*raft.AppendEntriesRequest)
 	return ok && a.Term != 0 && a.Addr != nil && a.PrevLogEntry == 0 && a.PrevLogTerm == 0 &&

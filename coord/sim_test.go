@@ -2,7 +2,6 @@ package coord
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"log/slog"
@@ -153,6 +152,8 @@ type simulation struct {
 	told   *journal
 	id     GroupID
 
+	keepsWholeLog bool // members that start from now on take no snapshots
+
 	made     int
 	acked    []string             // pins that must exist
 	unpinned []string             // pins that must not exist
@@ -183,8 +184,10 @@ func newSimulation(t testing.TB, count int, random *rand.Rand, inMemory bool) *s
 		p.prepare = func(c *Coord) {
 			s.disks[i] = new(simDisk)
 			c.sim.raftlog = raftlog.Config{SegmentSize: 16 << 10, Faults: s.disks[i].faults()}
-			c.sim.snapshotThreshold = 40
-			c.sim.trailingLogs = 10
+			if !s.keepsWholeLog {
+				c.sim.snapshotThreshold = 40
+				c.sim.trailingLogs = 10
+			}
 			if s.net != nil {
 				c.sim.carrier = s.net.carrier
 				c.links.Node = simNode{p.n, s.net}
@@ -218,7 +221,7 @@ func simulate(t *testing.T, seed uint64, inMemory bool) time.Duration {
 				s.use()
 			}
 			time.Sleep(time.Duration(random.IntN(10_000)) * time.Millisecond)
-			s.endStopped()
+			s.checkAllRun()
 		}
 		s.heal()
 		time.Sleep(time.Duration(random.IntN(30_000)) * time.Millisecond)
@@ -267,8 +270,8 @@ func (s *simulation) fault() {
 		if lead >= 0 {
 			s.restartGracefully(lead)
 		}
-	case 16: // raftlog gives up after 10 seconds
-		s.hang(i, time.Duration(s.random.IntN(13_000))*time.Millisecond)
+	case 16:
+		s.hang(i, time.Duration(s.random.IntN(30_000))*time.Millisecond)
 	case 17:
 		s.disks[i].setFull(s.random.IntN(2) == 0)
 		s.stores.store(s.peers[i].n.ID()).setFull(s.random.IntN(2) == 0)
@@ -331,19 +334,13 @@ func (s *simulation) end(i int) error {
 	return err
 }
 
-// endStopped stops the peers whose members have given up, as the program would do.
-func (s *simulation) endStopped() {
+// checkAllRun fails if a problem of the group has ended a peer.
+func (s *simulation) checkAllRun() {
 	for i, p := range s.peers {
 		select {
 		case <-p.ended:
-			if p.down {
-				continue
-			}
-			s.counts["gave up"]++
-			s.disks[i].crash(s.random)
-			// A member that rejoins needs space for a log.
-			if err := s.end(i); !isStopped(err) && !errors.Is(err, ErrDiskFull) {
-				s.t.Errorf("Run of peer %d = %v, want ErrStopped or ErrDiskFull", i, err)
+			if !p.down {
+				s.t.Fatalf("peer %d has ended: %v", i, p.stop())
 			}
 		default:
 		}

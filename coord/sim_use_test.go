@@ -314,7 +314,7 @@ func (s *simulation) repairAll() {
 		s.disks[i].setFull(false)
 		s.stores.store(s.peers[i].n.ID()).setFull(false)
 	}
-	synctest.Wait() // members with a hanging disk can stop now
+	synctest.Wait() // members with a hanging disk can go on now
 	s.restartStopped()
 	for _, g := range s.groups() {
 		if g == nil {
@@ -326,10 +326,9 @@ func (s *simulation) repairAll() {
 	}
 }
 
-// restartStopped starts members that are offline or have given up, as a user would. A member needs some
-// seconds to stop after it has given up.
+// restartStopped starts members that are offline, as a user would.
 func (s *simulation) restartStopped() {
-	s.endStopped()
+	s.checkAllRun()
 	for i := range s.peers {
 		s.restart(i)
 	}

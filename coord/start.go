@@ -16,8 +16,7 @@ import (
 // are running when it returns. The library also looks up names in the groups, and stores their replicas
 // unless c.Store is set. n.Dir or c.Dir must be set, because groups are stored on disk.
 //
-// The peer's Close also closes the Coord. If the peer stops because of an error, for example a failing disk,
-// the peer's Wait returns that error. If a disk hangs, Close and Wait also hang: see Failed.
+// The peer's Close also closes the Coord. If the peer stops because of an error, the peer's Wait returns that error.
 func Start(ctx context.Context, n node.Config, l share.Config, c Config) (*share.Peer, *Coord, error) {
 	var groups *Coord
 	open := Connect(&l, c, false)

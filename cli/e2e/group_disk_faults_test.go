@@ -19,9 +19,8 @@ import (
 // diskFault simulates a disk fault of a member: strace makes system calls of the running daemon fail or take
 // long.
 type diskFault struct {
-	cmd     *exec.Cmd
-	started time.Time
-	path    string // where strace writes the changed calls
+	cmd  *exec.Cmd
+	path string // where strace writes the changed calls
 }
 
 // needPtrace skips the test if processes can't be traced.
@@ -43,7 +42,6 @@ func inject(t *testing.T, p *lab.Process, calls, how string) *diskFault {
 	f := &diskFault{path: filepath.Join(t.TempDir(), "strace")}
 	f.cmd = exec.Command("strace", "-f", "-ttt", "-o", f.path, "-e", "trace="+calls, "-e", "inject="+calls+":"+how,
 		"-p", strconv.Itoa(p.Cmd.Process.Pid))
-	f.started = time.Now()
 	out, err := f.cmd.StderrPipe()
 	if err == nil {
 		err = f.cmd.Start()
@@ -73,37 +71,10 @@ func (f *diskFault) end() {
 	}
 }
 
-// first returns the time of the first changed call.
-func (f *diskFault) first(t *testing.T) time.Time {
-	t.Helper()
-	log, err := os.ReadFile(f.path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for line := range strings.Lines(string(log)) {
-		fields := strings.Fields(line)
-		if len(fields) < 2 || (!strings.Contains(line, "INJECTED") && !strings.Contains(line, "DELAYED")) {
-			continue
-		}
-		seconds, err := strconv.ParseFloat(fields[1], 64)
-		if err != nil {
-			t.Fatalf("strace's line %q: %v", line, err)
-		}
-		return time.UnixMicro(int64(seconds * 1e6))
-	}
-	t.Fatalf("nothing went wrong:\n%s", log)
-	return time.Time{}
-}
-
-// exitMax is the maximum time until a daemon exits after a disk fault. exitMaxBusy allows for other tests on the same
-// machine.
-const exitMax, exitMaxBusy = time.Second, 10 * time.Second
-
-// When the disk of a leader or follower fails under load, the daemon must exit within a second and report the
-// reason. No acknowledged pin may be lost, the group must continue, and the member must catch up with a
-// working disk. The short version tests one fault of one member; with TESTS=soak all faults are tested three
-// times each.
-func TestMemberWithFailingDiskExits(t *testing.T) {
+// When the disk of a leader or follower fails under load, its daemon must go on and report the reason. No acknowledged pin may be
+// lost, the group must continue, and the member must catch up with a working disk, without a restart. The short version tests
+// one fault of one member; with TESTS=soak all faults are tested three times each.
+func TestMemberWithFailingDiskGoesOn(t *testing.T) {
 	lab.ParallelIfShort(t)
 	needPtrace(t)
 	testset.Long(t, "takes some seconds")
@@ -112,10 +83,8 @@ func TestMemberWithFailingDiskExits(t *testing.T) {
 		{"write", "pwrite64"},
 	}
 	rounds := 1
-	atMost := exitMaxBusy
 	if testset.Soak() {
 		rounds = 3
-		atMost = exitMax
 	}
 	all := newGroup(t, 3)
 	l := newLoad(t, all)
@@ -135,19 +104,10 @@ func TestMemberWithFailingDiskExits(t *testing.T) {
 				l.start(8, fmt.Sprintf("%s-%d-%v", fault.name, round, leads))
 				l.awaitMore(t, 50, lab.CommandMax)
 				f := inject(t, hurt.daemon, fault.calls, "error=EIO")
-				code, at := hurt.daemon.AwaitExit(t, time.Minute)
-				f.end()
-				took := at.Sub(f.first(t))
-				t.Logf("%s: exit %d after %v: %s", what, code, took.Round(time.Millisecond), strings.TrimSpace(hurt.daemon.Stderr.String()))
-				if took > atMost {
-					t.Errorf("%s: the daemon went on for %v, want at most %v", what, took, atMost)
-				}
-				message := hurt.daemon.Stderr.String()
-				if code == 0 || !strings.Contains(message, "input/output error") || strings.Count(message, "p2pshare: ") != 1 {
-					t.Errorf("%s: exit %d, want another, and one line with the reason: %q", what, code, message)
-				}
+				hurt.awaitStatus(t, "input/output error")
 				l.awaitMore(t, 50, electionMax)
-				hurt.start(t)
+
+				f.end()
 				l.awaitMore(t, 50, electionMax)
 				l.end()
 				awaitConsistent(t, all, time.Minute)
@@ -158,7 +118,7 @@ func TestMemberWithFailingDiskExits(t *testing.T) {
 }
 
 // If each fsync of the leader takes 15 seconds, its heartbeats still arrive. Another member must become the
-// leader within seconds, no acknowledged pin may be lost, and the member must exit or recover.
+// leader within seconds, no acknowledged pin may be lost, and the member must say so, and recover.
 func TestLeaderWithHangingDiskIsReplaced(t *testing.T) {
 	lab.ParallelIfShort(t)
 	needPtrace(t)
@@ -174,34 +134,26 @@ func TestLeaderWithHangingDiskIsReplaced(t *testing.T) {
 	if next, _ := leaderOf(t, others); next == nil {
 		t.Errorf("pins go on %v after the hang, and the leader is the same", pause)
 	}
-	told := awaitStderr(t, hurt.daemon, "still pending", electionMax).Sub(f.started)
-	code, _ := hurt.daemon.AwaitExit(t, time.Minute) // strace lets the process exit only after the delayed call
+	t.Logf("pins went on after %v", pause.Round(time.Millisecond))
+	hurt.awaitStatus(t, "does not respond")
+
 	f.end()
-	t.Logf("pins went on after %v; the daemon gave up after %v, exit %d: %s", pause.Round(time.Millisecond),
-		told.Round(time.Millisecond), code, strings.TrimSpace(hurt.daemon.Stderr.String()))
-	if code == 0 || !strings.Contains(hurt.daemon.Stderr.String(), "pending") {
-		t.Errorf("exit %d, want another, and the reason: %s", code, hurt.daemon.Stderr)
-	}
-	hurt.start(t)
 	l.awaitMore(t, 50, electionMax)
 	l.end()
 	awaitConsistent(t, all, time.Minute)
 	l.check(t, hurt, "after the hang")
 }
 
-// awaitStderr waits until stderr contains text, and returns the time.
-func awaitStderr(t *testing.T, p *lab.Process, text string, atMost time.Duration) time.Time {
+// awaitStatus waits until the output of the command status contains text.
+func (m *member) awaitStatus(t *testing.T, text string) {
 	t.Helper()
-	deadline := time.After(atMost)
-	for {
-		got, more := p.Stderr.After(0)
-		if strings.Contains(got, text) {
-			return time.Now()
+	for until := time.Now().Add(time.Minute); ; lab.Pause(t.Context(), lab.LookEvery) {
+		r := m.RunPlain(t, "status", "--json")
+		if strings.Contains(fmt.Sprint(r.Events), text) {
+			return
 		}
-		select {
-		case <-more:
-		case <-deadline:
-			t.Fatalf("no %q on stderr within %v: %s", text, atMost, got)
+		if time.Now().After(until) {
+			t.Fatalf("status does not say %q:\n%v%s", text, r.Events, r.Stderr)
 		}
 	}
 }

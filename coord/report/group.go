@@ -57,6 +57,9 @@ type Member struct {
 	Suspect  bool     `json:"suspect,omitempty"`  // silent for a while, according to the leader
 	Unproven bool     `json:"unproven,omitempty"` // failed most proofs, so none of its replicas counts
 	Planned  int64    `json:"planned,omitempty"`  // bytes of replicas that the plan assigned to it
+
+	// IsSuccessor means that a learner with MayVote gets a vote only in place of the only voter: see Status.KeepsOneVoter.
+	IsSuccessor bool `json:"is_successor,omitempty"`
 }
 
 // Status describes a member, and the group as that member sees it.
@@ -92,6 +95,13 @@ type Status struct {
 	// KeepsVotersOdd means that this member, as leader, makes the number of voters odd after the loss of a voter. Members up to
 	// 0.4.0 do not.
 	KeepsVotersOdd bool `json:"keeps_voters_odd,omitempty"`
+	// PromotesFirst means that this member, as leader, gives a successor its vote before a voter goes. Members up to 0.5.0 do
+	// that only for the only voter.
+	PromotesFirst bool `json:"promotes_first,omitempty"`
+	// KeepsOneVoter means that the group has one voter because an admin has revoked a vote. Then invited voters only succeed it.
+	KeepsOneVoter bool `json:"keeps_one_voter,omitempty"`
+	// DiskHangs means that a write to this member's log has been waiting for its disk for seconds.
+	DiskHangs bool `json:"disk_hangs,omitempty"`
 	// CatchingUp means that this member has been receiving changes for seconds, usually over a slow connection.
 	CatchingUp bool `json:"catching_up,omitempty"`
 }
@@ -144,6 +154,8 @@ type Plan struct {
 	MoreAdmins bool
 	// LeavesNoAdmin means that members would stay without an admin. The group refuses that, even if the user insists.
 	LeavesNoAdmin bool `json:",omitempty"`
+	// EndsGroup means that the last member leaves.
+	EndsGroup bool `json:",omitempty"`
 	// Sentences has the values of Warnings.
 	Sentences Sentences `json:",omitempty"`
 }

@@ -100,6 +100,10 @@ type Holding struct {
 	// Volunteers means that the member tries to store a directory although the plan has no room for it. The plan counts
 	// its whole size, but the member may have most of the files already.
 	Volunteers bool `json:"volunteers,omitempty"`
+	// StandsIn means that the member makes a replica in place of a holder that is offline. CanStandIn means that it would,
+	// because the pin lacks one. Members up to 0.5.0 set neither.
+	StandsIn   bool `json:"stands_in,omitempty"`
+	CanStandIn bool `json:"can_stand_in,omitempty"`
 	// KeepsFirst means that the member is newer than 0.4.0, and so keeps the first version of each name.
 	KeepsFirst bool `json:"keeps_first,omitempty"`
 	// RoomTakenBy is set with ProblemRoom if the content would fit without the earlier versions of names.

@@ -106,6 +106,8 @@ func isPair(members []coord.Member) bool {
 
 func (m GroupMember) judgeDisk() (_ finding.Kind, hasProblem bool) {
 	switch {
+	case m.DiskHangs:
+		return finding.MemberDiskHangs, true
 	case m.DiskFull:
 		return finding.MemberDiskFull, true
 	case m.DiskAway:

@@ -179,6 +179,9 @@ func fetchNewestChanges(ctx context.Context, cl *coord.Client, since uint64, lim
 		if count > changesMax {
 			return nil, errors.New("the member's response is incomplete")
 		}
+		if coord.IsBookkeeping(c) {
+			continue
+		}
 		list = append(list, c)
 		if limit > 0 && len(list) > 2*limit {
 			list = slices.Delete(list, 0, len(list)-limit-1)
@@ -217,9 +220,9 @@ func (s *Server) drainAndLeave(ctx context.Context, c *coord.Coord, req GroupReq
 		}
 	}
 	if err := cl.Leave(ctx); err != nil {
-		return nil, err
+		return nil, groupsafety.ExplainLostMajority(err)
 	}
-	done := &GroupDone{Did: "left", Group: g.Name(), ID: g.ID().String(), Left: (*Drained)(&left)}
+	done := &GroupDone{Did: "left", Group: g.Name(), ID: g.ID().String(), Left: (*Drained)(&left), HasEnded: hasEnded(c, g.ID())}
 	done.Copies, done.CopiesSize = c.HeldFor(g.ID())
 	return done, nil
 }

@@ -87,7 +87,7 @@ func (s *Server) runGroupOp(ctx context.Context, c *coord.Coord, op string, req 
 	if errors.Is(err, coord.ErrDenied) && s.pollMembers(ctx, g).NoAdmin {
 		err = fault.Errorf(fault.Refused, "only an admin may do that, and no admin of %q is online", share.Escape(g.Name)).WithKey("group.no_admin", nil).WithHint("%s", NoAdminRemedy)
 	}
-	return done, err
+	return done, groupsafety.ExplainLostMajority(err)
 }
 
 func createGroup(ctx context.Context, c *coord.Coord, req GroupRequest, o coord.MemberOptions) (*GroupDone, error) {
@@ -219,6 +219,10 @@ func (c groupChange) createInvitation(ctx context.Context, done *GroupDone) erro
 	done.Role = cmp.Or(c.req.Role, as.String())
 	done.Token = t.String()
 	done.Expires = time.Now().Add(ttl).UTC().Truncate(time.Second)
+
+	if st, _, err := c.client.Status(ctx); err == nil && st.KeepsOneVoter && as == coord.AsVoter {
+		done.Warning = coord.SuccessorText
+	}
 	return nil
 }
 
@@ -232,16 +236,25 @@ func (c groupChange) leaveGroup(ctx context.Context, done *GroupDone) error {
 	done.Copies, done.CopiesSize = c.coord.HeldFor(c.group.ID)
 	err := c.client.Leave(ctx)
 	if errors.Is(err, coord.ErrRemoved) || errors.Is(err, coord.ErrSplit) {
-		err = c.coord.Forget(ctx, c.group.ID) // this peer is out of the group already, so it only removes its own data
+		return c.coord.Forget(ctx, c.group.ID) // this peer is out of the group already, so it only removes its own data
 	}
+	done.HasEnded = hasEnded(c.coord, c.group.ID)
 	return err
 }
 
-func (c groupChange) removeMember(ctx context.Context, _ *GroupDone) error {
+// hasEnded reports whether this peer, which has just left a group, was its last member. Otherwise the group's data would remain.
+func hasEnded(c *coord.Coord, id coord.GroupID) bool {
+	_, err := c.Find(id.String())
+	return errors.Is(err, coord.ErrNoGroup)
+}
+
+func (c groupChange) removeMember(ctx context.Context, done *GroupDone) error {
 	if err := c.refuseUnsafeChange(ctx, "remove", true); err != nil {
 		return err
 	}
-	return c.client.Remove(ctx, c.req.Peer)
+	err := c.client.Remove(ctx, c.req.Peer)
+	done.HasEnded = !c.group.Follows && hasEnded(c.coord, c.group.ID)
+	return err
 }
 
 func (c groupChange) grantRole(ctx context.Context, done *GroupDone) error {

@@ -42,6 +42,7 @@ type PlanDone struct {
 	Unsafe    string     `json:"unsafe,omitempty"`      // reason why the change is refused unless the request has force; left out: the change is safe
 
 	LeavesNoAdmin bool `json:"leaves_no_admin,omitempty"` // true: the change is refused even with force, because no admin would be left
+	EndsGroup     bool `json:"ends_group,omitempty"`      // true: the last member would leave, so the group would end
 
 	Sentences report.Sentences `json:"sentences,omitempty"` // the values of Warnings, for a terminal; left out: no member is mentioned
 }
@@ -77,7 +78,7 @@ func (s *Server) planGroupChange(r *http.Request, req PlanRequest) (api.Event, e
 		return nil, err
 	}
 	done := &PlanDone{Group: g.Name, Op: req.Op, Before: convertQuorumForAPI(plan.Before), After: convertQuorumForAPI(plan.After), NewLeader: plan.NewLeader,
-		Unsafe: fault.OneLine(plan.Unsafe), LeavesNoAdmin: plan.LeavesNoAdmin, Sentences: plan.Sentences}
+		Unsafe: fault.OneLine(plan.Unsafe), LeavesNoAdmin: plan.LeavesNoAdmin, EndsGroup: plan.EndsGroup, Sentences: plan.Sentences}
 	for _, w := range plan.Warnings {
 		done.Warnings = append(done.Warnings, fault.OneLine(w))
 	}
@@ -144,12 +145,13 @@ func parseAdmission(role string, voteAtOnce bool) (as coord.Admission, err error
 
 // refuseUnsafeChange returns an error for a change that makes the group unsafe. If checkLastReplica is true, it also returns an
 // error if the removed member has the last replica of pinned content. It returns nil if this peer lacks permission for the
-// change, because the group then refuses the change.
+// change, because the group then refuses the change. It also makes cl refuse the change if a voter goes offline in between.
 func (s *Server) refuseUnsafeChange(ctx context.Context, cl *coord.Client, req PlanRequest, checkLastReplica bool) error {
 	proposal, err := s.parseProposal(req)
 	if err != nil {
 		return err
 	}
+	cl.KeepMajority()
 	plan, members, _, err := cl.Plan(ctx, proposal)
 	if errors.Is(err, coord.ErrRemoved) || errors.Is(err, coord.ErrSplit) {
 		return nil // this peer is out of the group already, so the change is harmless

@@ -88,7 +88,7 @@ type GroupDone struct {
 	RecoveryKey string `json:"recovery_key,omitempty"`
 	Epoch       uint64 `json:"epoch,omitempty"` // number of the epoch that a recovery or restore has begun
 
-	// Warning if this peer's disk is smaller than the capacity that it offers, or about the number of voters.
+	// Warning if this peer's disk is smaller than the capacity that it offers, or about votes.
 	// Control characters are escaped.
 	Warning string `json:"warning,omitempty"`
 
@@ -96,6 +96,7 @@ type GroupDone struct {
 	Left       *Drained     `json:"drained,omitempty"`           // after leaving a group with "drain": the replicas that could not be moved to other members
 	Copies     int          `json:"copies_here,omitempty"`       // after leaving a group: number of the group's replicas that stay on this disk
 	CopiesSize int64        `json:"copies_here_bytes,omitempty"` // after leaving a group: bytes of its replicas that stay on this disk
+	HasEnded   bool         `json:"ended,omitempty"`             // after leaving a group: true if this peer was its last member, so the group has ended
 }
 
 // Drained reports which replicas still have to be moved to other members before this peer can leave.

@@ -74,6 +74,7 @@ type GroupMember struct {
 	DiskAway bool `json:"disk_away,omitempty"` // true: the disk with the member's replicas is not mounted, so none of them counts
 
 	DiskBroken bool `json:"disk_broken,omitempty"` // true: the disk with the member's replicas fails or is read-only, so some replicas are missing
+	DiskHangs  bool `json:"disk_hangs,omitempty"`  // true: a change of the group has been waiting for the member's disk for seconds
 
 	Alias string `json:"alias,omitempty"` // last known name that the member gave itself; untrusted text: escape it before showing
 
@@ -279,7 +280,7 @@ func (line *GroupStatus) addMembers(members []coord.Member, answered map[coord.P
 			own.Applied = line.Index
 			up = true
 		}
-		x := GroupMember{Peer: m.Peer, Vote: m.Vote, Waiting: coord.Waiting(members, m), Roles: m.Roles, Up: up, Self: m.Peer == self, Stopped: stopped, DiskFull: own.DiskFull, DiskAway: own.DiskAway, DiskBroken: own.DiskBroken}
+		x := GroupMember{Peer: m.Peer, Vote: m.Vote, Waiting: coord.Waiting(members, m), Roles: m.Roles, Up: up, Self: m.Peer == self, Stopped: stopped, DiskFull: own.DiskFull, DiskAway: own.DiskAway, DiskBroken: own.DiskBroken, DiskHangs: own.DiskHangs}
 		if x.Self {
 			line.CanInvite = m.Roles.Has(coord.RoleAdmin)
 			line.CanPin = m.Roles.Has(coord.RoleWriter) || m.Vote == coord.Voter
@@ -296,7 +297,7 @@ func (line *GroupStatus) addMembers(members []coord.Member, answered map[coord.P
 			if up {
 				line.VotersUp++
 			}
-			if up && !stopped {
+			if up && !stopped && !own.DiskHangs {
 				deciding++
 			}
 		}

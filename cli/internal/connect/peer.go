@@ -6,7 +6,6 @@ import (
 	"errors"
 	"net/netip"
 	"path/filepath"
-	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control"
@@ -198,37 +197,8 @@ func (p *OwnPeer) run(ctx context.Context, fn func(context.Context) error, finis
 		finish(running)
 		return nil
 	})
-	ended := make(chan error, 1)
-	go func() { ended <- g.Wait() }()
-	err, hangs := p.waitStopped(ended)
-	if hangs {
-		return err
-	}
+	err := g.Wait()
 	return cmp.Or(err, fnErr, p.close())
-}
-
-// stopTimeout is how long a peer with a failed disk may take to stop. The wait needs a limit, because some goroutines may
-// block on the disk forever. Meanwhile the other group members wait for this member to go offline.
-const stopTimeout = 500 * time.Millisecond
-
-// waitStopped waits until the peer has stopped, and returns its error. The second result is true if the peer
-// hangs because a disk has failed. The process should then exit anyway.
-func (p *OwnPeer) waitStopped(ended <-chan error) (err error, hangs bool) {
-	var failed <-chan error // nil if there are no groups, so that select ignores it
-	if p.Coord != nil {
-		failed = p.Coord.Failed()
-	}
-	select {
-	case err := <-ended:
-		return err, false
-	case why := <-failed:
-		select {
-		case err := <-ended:
-			return err, false
-		case <-time.After(stopTimeout):
-			return why, true
-		}
-	}
 }
 
 func (p *OwnPeer) close() error {

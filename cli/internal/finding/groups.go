@@ -73,6 +73,9 @@ var (
 	MemberDiskFull = declare(Kind{area: AreaGroup, key: "group.disk_full", weight: api.Warn,
 		text:   "the disk of {member} is full",
 		remedy: "free space there; replication then continues automatically"})
+	MemberDiskHangs = declare(Kind{area: AreaGroup, key: "group.disk_hangs", weight: api.Warn,
+		text:   "the disk of {member} does not respond, so the group's changes wait there",
+		remedy: "a disk that wakes up needs a moment; if the problem lasts, check that disk and its cable"})
 	MemberDiskAway = declare(Kind{area: AreaGroup, key: "group.disk_away", weight: api.Warn,
 		text:   "the disk for the copies of {member} is not mounted, so they do not count",
 		remedy: "mount it there"})

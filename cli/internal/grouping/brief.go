@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/url"
 	"strings"
 
@@ -142,9 +143,16 @@ func findMember(con *console.Console, cmd *cobra.Command, group, text string) (p
 	if p, err := devices.ParsePublisher(text); err == nil {
 		return p, nil
 	}
+	aliases := map[peer.ID]string{} // with this device's own
+	maps.Copy(aliases, devices.Aliases)
+	devices.Aliases = aliases
+
 	var members []peer.ID
 	unknown := console.UsageError(cmd, "%q is not a device ID, a contact or the name of a member", text).WithHint("p2pshare group members lists them")
 	if connect.RunWithDaemon(con, cmd, func(ctx context.Context, client *control.Client) error {
+		if own, err := client.Status(ctx); err == nil {
+			aliases[own.PeerID] = own.Alias
+		}
 		for m, err := range client.GroupMembers(ctx, url.Values{"group": {group}, "stale": {"true"}}) {
 			if err != nil {
 				return err

@@ -116,7 +116,8 @@ device.
 
 The device joins without a vote. A voter gets its vote when it has caught up and the
 number of votes stays odd: 1, 3 or 5. With an invitation made by invite --force it
-does not wait for that.`,
+does not wait for that. If an admin has left the vote to one member, it only succeeds
+that one.`,
 		Example: `  p2pshare group join TOKEN
   p2pshare group join TOKEN --capacity 200G  # limit the copies here
   p2pshare group join TOKEN --no-store       # keep no copies here`,
@@ -292,7 +293,9 @@ func printGroupDone(con *console.Console, d *groups.GroupDone) {
 	default:
 		con.PrintInfo("%s  %s%s", did, name, id)
 	}
-	if d.Did == "removed" {
+	if d.HasEnded {
+		con.PrintNote("this device was the last member, so the group has ended")
+	} else if d.Did == "removed" {
 		con.PrintNote("that device keeps the copies that it has, and can still read those that are not encrypted")
 	}
 	if d.Warning != "" {
@@ -348,7 +351,7 @@ what remains. After Ctrl-C, run the same command to continue, or
 p2pshare group set --no-store=false to stay.
 
 Your pins stay. But when another device replaces one, your version no longer
-stays pinned under a second name.`,
+stays pinned under a second name. The last member ends the group.`,
 		Example: `  p2pshare group plan leave     # only show what would change
   p2pshare group leave --drain  # first move the copies to other members
   p2pshare group leave`,

@@ -74,15 +74,12 @@ func printPlan(con *console.Console, p *groups.PlanDone) {
 		return
 	}
 	con.Printf("now        %s\n", quorumText(p.Before))
-	con.Printf("then       %s\n", quorumText(p.After))
-	if p.NewLeader {
-		con.Printf("leader     another member is elected\n")
+	if p.EndsGroup {
+		con.Printf("then       the group has ended, and its copies stay on this disk\n")
+	} else {
+		printEffects(con, p)
 	}
-	moves := fmt.Sprintf("other holders for %d of %s", p.Moves, human.Plural(p.Pins, "pin"))
-	if !p.Counted {
-		moves += ", of those that were looked at"
-	}
-	con.Printf("copies     %s\n", moves)
+
 	if p.Versions > 0 {
 		con.Printf("versions   the member has %s\n", human.Plural(p.Versions, "earlier version"))
 	}
@@ -100,6 +97,18 @@ func printPlan(con *console.Console, p *groups.PlanDone) {
 	case p.Unsafe != "":
 		con.Printf("unsafe     %s; this needs --force\n", fault.OneLine(p.Unsafe))
 	}
+}
+
+func printEffects(con *console.Console, p *groups.PlanDone) {
+	con.Printf("then       %s\n", quorumText(p.After))
+	if p.NewLeader {
+		con.Printf("leader     another member is elected\n")
+	}
+	moves := fmt.Sprintf("other holders for %d of %s", p.Moves, human.Plural(p.Pins, "pin"))
+	if !p.Counted {
+		moves += ", of those that were looked at"
+	}
+	con.Printf("copies     %s\n", moves)
 }
 
 func quorumText(q groups.PlanQuorum) string {

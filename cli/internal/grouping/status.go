@@ -115,6 +115,9 @@ func troubleText(m groups.GroupMember) (state string) {
 	if m.Stopped {
 		state += ", stopped"
 	}
+	if m.DiskHangs {
+		state += ", disk not responding"
+	}
 	if m.DiskFull {
 		state += ", disk full"
 	}

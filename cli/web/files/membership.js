@@ -5,9 +5,9 @@ import { $, ask, button, h, openDialog, setText, show, tell } from './dom.js'
 import { fill, messages, t } from './lang.js'
 import { size, visible, who } from './text.js'
 
-/** @typedef {{ unsafe?: string, last_copies?: number, counted: boolean, leaves_no_admin?: boolean }} Plan the effects of a change */
+/** @typedef {{ unsafe?: string, last_copies?: number, counted: boolean, leaves_no_admin?: boolean, ends_group?: boolean }} Plan the effects of a change */
 
-/** @typedef {{ copies_here?: number, copies_here_bytes?: number }} Leftovers the copies that stay on this disk after leaving */
+/** @typedef {{ copies_here?: number, copies_here_bytes?: number, ended?: boolean }} Leftovers the copies that stay on this disk after leaving */
 
 /** @typedef {{ contents: number, short: number }} Draining the copies that are not moved yet; no member can take the short ones */
 
@@ -22,8 +22,9 @@ export async function askToLeave(group, self) {
   const plan = await post('groups/plan', { group, op: 'leave' })
   if (plan.leaves_no_admin) return show(title, h('p', {}, t.onlyAdminStays))
 
-  const force = !!plan.unsafe && !plan.last_copies // moving the last copies may remove the risk
-  const means = h('div', {}, h('p', {}, t.leaveMeans), h('p', {}, t.afterLeaving), force && describeRisks(plan, t.lastCopiesHere))
+  const force = !!plan.unsafe && (!plan.last_copies || !!plan.ends_group) // moving the last copies may remove the risk
+  const effects = plan.ends_group ? [t.leaveEnds] : [t.leaveMeans, t.afterLeaving]
+  const means = h('div', {}, ...effects.map(text => h('p', {}, text)), force && describeRisks(plan, t.lastCopiesHere))
   const answer = force ? askAboutRisk(title, means, t.leaveAnyway) : ask(title, means, t.leave)
   if (!await answer) return
 
@@ -37,7 +38,7 @@ export async function askToLeave(group, self) {
   }
   if (!left) return
 
-  await forget(group)
+  if (!left.ended) await forget(group)
   tell(t.leftGroup(visible(group), left.copies_here ?? 0, size(left.copies_here_bytes ?? 0)))
 }
 

@@ -135,6 +135,7 @@ func AddMembers(a *wire.Answer, s *pinset.State, plan *pinset.Plan, silent map[p
 	for _, l := range plan.Loads() {
 		planned[l.Peer] = l.Bytes
 	}
+	keepsOneVoter := s.KeepsOneVoter()
 	room := pageBytes
 	for _, x := range s.Members() {
 		if x.Peer <= after {
@@ -147,6 +148,7 @@ func AddMembers(a *wire.Answer, s *pinset.State, plan *pinset.Plan, silent map[p
 		w := newMember(s, x)
 		w.Suspect = silent[x.Peer] && !x.Away && w.Roles.Has(pinset.RoleStorage)
 		w.Planned = planned[x.Peer]
+		w.IsSuccessor = keepsOneVoter && x.Vote != pinset.Voter && x.MayVote && !w.AtOnce
 		a.Members = append(a.Members, w)
 		room -= maxMemberJSONSize(x)
 	}
@@ -290,6 +292,17 @@ func CheckAllowed(s *pinset.State, p pinset.Peer, r wire.Request) error {
 		return checkVoteChange(s, r)
 	}
 	return nil
+}
+
+// MayChangeVoter reports whether the group will let p remove a member or change its vote, once that has a successor.
+func MayChangeVoter(s *pinset.State, p, member pinset.Peer, r wire.Request) bool {
+	_, isMember := s.Member(member)
+	if r.Op == wire.OpVote || r.Op == wire.OpUnvote {
+		return isMember && s.Roles(p).Has(requiredRoles[r.Op])
+	}
+
+	isLastAdmin := s.Counts().Admins == 1 && s.Roles(member).Has(pinset.RoleAdmin)
+	return isMember && !isLastAdmin && CheckAllowed(s, p, r) == nil
 }
 
 func checkVoteChange(s *pinset.State, r wire.Request) error {

@@ -5,6 +5,7 @@
 // It does not elect the leader or replicate the log. Raft does: see coord/internal/raftnode.
 //
 // Start reading with Leader.Run in this file. votes.go gives votes, and spare.go keeps their number odd.
+// successor.go replaces a voter that goes, and onevoter.go keeps the vote with one member.
 // reports.go and copies.go process reports, and judge.go requests proofs. ages.go measures time without
 // trusting clocks. plan.go predicts the effect of membership changes.
 package lead
@@ -72,6 +73,7 @@ type Leader struct {
 
 	votesLock      chan struct{} // capacity 1; see LockVotes
 	spareKeptUntil time.Time     // guarded by votesLock: takeSpareVote does nothing before this time
+	markSettledAt  uint64        // guarded by votesLock: index of a state that needs no mark; see onevoter.go
 }
 
 func New(c Config) *Leader {

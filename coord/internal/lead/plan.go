@@ -25,6 +25,10 @@ type View struct {
 	Earlier map[pinset.Peer]bool // online members without report.Status.KeepsVotersOdd
 	Leader  pinset.Peer
 	Admins  int
+	Pins    int
+
+	KeepsOneVoter bool // see pinset.State.KeepsOneVoter
+	PromotesLate  bool // the leader lacks report.Status.PromotesFirst
 }
 
 // draftPlan is a plan that PlanFor is still filling in.
@@ -40,6 +44,9 @@ func PlanFor(v View, p Proposal) report.Plan {
 		plan.planAdmission(v, p.Admit)
 	case i < 0 && p.Role == 0:
 		plan.addWarning("%s is not a member", sharereport.MentionMember(string(p.Peer)))
+		return report.Plan(plan)
+	case p.Role == 0 && !p.Vote && len(v.Members) == 1:
+		plan.planEnd(v)
 		return report.Plan(plan)
 	case p.Vote:
 		plan.planLossOfVote(v, v.Members[i])
@@ -98,19 +105,28 @@ func countVotersAndOnline(members []report.Member, up map[pinset.Peer]bool) (q r
 	return q
 }
 
+// planEnd is for the last member, which ends the group when it leaves.
+func (plan *draftPlan) planEnd(v View) {
+	plan.EndsGroup = true
+	plan.After = report.Quorum{}
+	if v.Pins > 0 {
+		plan.markUnsafe("this is the last member, so the group would end with its %s", sharereport.Count(v.Pins, "pin"))
+	}
+}
+
 // planRemoval computes the voters after the removal of m, and whether they could decide.
 func (plan *draftPlan) planRemoval(v View, m report.Member) {
 	v = v.without(m.Peer)
 	for i := range v.Members {
 		v.Members[i].AtOnce = false // see pinset.State.VotesAtOnce
 	}
-	plan.planVoters(v, m)
+	plan.planVoters(v, m, false)
 }
 
 // planLossOfVote computes the voters if m may not vote any more, and whether they could decide.
 func (plan *draftPlan) planLossOfVote(v View, m report.Member) {
 	if m.Vote == pinset.Voter {
-		plan.planVoters(v.without(m.Peer), m)
+		plan.planVoters(v.without(m.Peer), m, true)
 	}
 }
 
@@ -120,20 +136,11 @@ func (v View) without(p pinset.Peer) View {
 }
 
 // planVoters computes the voters among the members of rest, which lacks the member lost.
-func (plan *draftPlan) planVoters(rest View, lost report.Member) {
+func (plan *draftPlan) planVoters(rest View, lost report.Member, isRevoked bool) {
 	plan.After = countVotersAndOnline(rest.Members, rest.Up)
 	if lost.Vote == pinset.Voter {
 		plan.NewLeader = lost.Peer == rest.Leader
-		given := rest.countNewVotes(plan.After.Voters)
-		plan.After.Voters += given
-		plan.After.Up += given
-
-		switch after := plan.After; {
-		case after.Voters == 0:
-			plan.markUnsafe("no voter would be left")
-		case after.Up < after.Majority():
-			plan.markUnsafe("%d of %d voters would be up, and it takes %d to decide", after.Up, after.Voters, after.Majority())
-		}
+		plan.planSuccessors(rest)
 	}
 
 	spare, found := rest.findSpareVoter()
@@ -144,9 +151,35 @@ func (plan *draftPlan) planVoters(rest View, lost report.Member) {
 	default:
 		plan.After = countVotersAndOnline(rest.without(spare.Peer).Members, rest.Up)
 		plan.NewLeader = plan.NewLeader || spare.Peer == rest.Leader
-		plan.addWarning("%s gives up its vote until one more voter is invited, so that the number of voters is odd",
-			sharereport.MentionMember(string(spare.Peer)))
+		until := " until one more voter is invited"
+		if isRevoked && plan.After.Voters == 1 {
+			until = ""
+		}
+		plan.addWarning("%s gives up its vote%s, so that the number of voters is odd", sharereport.MentionMember(string(spare.Peer)), until)
 	}
+}
+
+func (plan *draftPlan) planSuccessors(rest View) {
+	remaining := plan.After
+	successors := rest.chooseSuccessors()
+	plan.After = rest.countWith(successors)
+
+	switch {
+	case plan.After.Up < plan.After.Majority():
+		plan.markUnsafe("%s", describeLostMajority(plan.After))
+	case rest.PromotesLate && remaining.Voters > 0 && remaining.Up < remaining.Majority():
+		plan.After = remaining
+		plan.markUnsafe("%s: a leader with an earlier release of p2pshare can't give the vote to another member first", describeLostMajority(remaining))
+	case rest.KeepsOneVoter && !rest.PromotesLate && len(successors) > 0:
+		plan.addWarning("%s gets the only vote", sharereport.MentionMember(string(successors[0])))
+	}
+}
+
+func describeLostMajority(q report.Quorum) string {
+	if q.Voters == 0 {
+		return "no voter would be left"
+	}
+	return fmt.Sprintf("%d of %d voters would be up, and it takes %d to decide", q.Up, q.Voters, q.Majority())
 }
 
 // mayGetEarlierLeader reports whether the member that leads after a change may run a release that takes no spare vote.
@@ -157,26 +190,18 @@ func (v View) mayGetEarlierLeader(isElected bool) bool {
 	return slices.ContainsFunc(v.Members, func(m report.Member) bool { return m.Vote == pinset.Voter && v.Earlier[m.Peer] })
 }
 
-// countNewVotes returns how many of the learners that wait for a vote get one, given the number of voters.
-func (v View) countNewVotes(voters int) int {
-	atOnce := 0
-	ready := 0
-	for _, m := range v.Members {
-		switch {
-		case m.Vote == pinset.Voter || !m.MayVote || !v.Ready[m.Peer]:
-		case m.AtOnce:
-			atOnce++
-		default:
-			ready++
-		}
-	}
-	return countLearnersToPromote(voters, atOnce, ready)
-}
+// SuccessorText describes a member that is invited to a group that keeps one voter.
+const SuccessorText = "the new member pins and keeps copies, but votes only if the only voter leaves or loses its vote; with --force it votes at once"
 
 func (plan *draftPlan) planAdmission(v View, as pinset.Admission) {
 	if as != pinset.AsVoter && as != pinset.AsVoterAtOnce {
 		return
 	}
+	if as == pinset.AsVoter && v.KeepsOneVoter {
+		plan.addWarning("%s", SuccessorText)
+		return
+	}
+
 	coming := 1
 	for _, m := range v.Members {
 		if m.Vote == pinset.Learner && m.MayVote {

@@ -48,8 +48,10 @@ func TestPlanWarnsOfRisks(t *testing.T) {
 		{"a live voter of three, before the other has caught up", "VVVw", "ab", Proposal{Peer: "c"}, report.Quorum{Voters: 2, Up: 2}, 0, false, "", "2 voters survive no more failures than 1"},
 		{"a dead voter of three, whose vote another gets", "VVvW", "ab", Proposal{Peer: "c"}, report.Quorum{Voters: 3, Up: 3}, 1, false, "", ""},
 		{"a live voter of five", "VVVVV", "ab", Proposal{Peer: "e"}, report.Quorum{Voters: 3, Up: 3}, 1, false, "", "gives up its vote"},
+		{"a live voter beside a dead one, whose vote another gets", "VvVW", "ab", Proposal{Peer: "c"}, report.Quorum{Voters: 3, Up: 2}, 0, false, "", "voter b is down now"},
 		{"one of two", "VV", "ac", Proposal{Peer: "b"}, report.Quorum{Voters: 1, Up: 1}, 0, false, "", "fewer than 3"},
-		{"the only one", "V", "bc", Proposal{Peer: "a"}, report.Quorum{Voters: 0, Up: 0}, 0, true, "no voter would be left", ""},
+		{"the last member", "V", "a", Proposal{Peer: "a"}, report.Quorum{}, 0, false, "", ""},
+		{"the only one", "VL", "bc", Proposal{Peer: "a"}, report.Quorum{Voters: 0, Up: 0}, 0, true, "no voter would be left", ""},
 		{"the leader", "VVVVV", "bcd", Proposal{Peer: "a"}, report.Quorum{Voters: 3, Up: 3}, 1, true, "", ""},
 		{"a learner", "VVVL", "ab", Proposal{Peer: "d"}, report.Quorum{Voters: 3, Up: 3}, 1, false, "", ""},
 		{"no member", "VVV", "ab", Proposal{Peer: "x"}, report.Quorum{Voters: 3, Up: 3}, 1, false, "", "not a member"},
@@ -129,5 +131,15 @@ func TestWaitingExplainsMissingVote(t *testing.T) {
 		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("Waiting(%s) = %q, want %q", c.members, got, c.want)
 		}
+	}
+}
+
+func TestPlanKnowsThatAnEarlierLeaderPromotesTooLate(t *testing.T) {
+	v := View{Leader: "a", Admins: 2, Ready: map[pinset.Peer]bool{"d": true}, PromotesLate: true}
+	v.Members, v.Up = membersOf("VvVW")
+
+	p := PlanFor(v, Proposal{Peer: "c"})
+	if p.After != (report.Quorum{Voters: 2, Up: 1}) || !strings.Contains(p.Unsafe, "earlier release") {
+		t.Errorf("after %+v, unsafe %q; want 1 of 2 voters, because of the leader's release", p.After, p.Unsafe)
 	}
 }

@@ -48,7 +48,10 @@ func (l *Leader) settleVotes(ctx context.Context, n *raftnode.Node) error {
 	if err := l.takeSpareVote(ctx, n); err != nil {
 		l.Log.Debug("the number of voters stays even for now", "err", err)
 	}
-	return l.reconcileRaftConfig(ctx, n)
+	if err := l.reconcileRaftConfig(ctx, n); err != nil {
+		return err
+	}
+	return l.settleOneVoterMark(ctx, n)
 }
 
 func (l *Leader) takeSpareVote(ctx context.Context, n *raftnode.Node) error {
@@ -89,23 +92,33 @@ func (l *Leader) viewIfVoterIsLost(n *raftnode.Node) (v View, isDue bool) {
 	var newest, lastRemoval uint64
 	n.FSM.View(func(s *pinset.State) {
 		for _, x := range s.Members() {
-			if !x.MayVote {
+			switch {
+			case !x.MayVote:
 				isDue = isDue || slices.Contains(inRaft, x.Peer)
-				continue
-			}
-			v.Members = append(v.Members, report.Member{Peer: x.Peer, Vote: x.Vote, MayVote: true, AtOnce: s.VotesAtOnce(x),
-				Roles: s.Roles(x.Peer), By: x.By, Index: x.Index})
-			if x.Vote == pinset.Voter {
+			case x.Vote == pinset.Voter:
 				voters++
 				newest = max(newest, x.Index)
 				selfVotes = selfVotes || x.Peer == l.Self
 			}
 		}
 		if voters%2 == 0 {
+			v = viewCandidates(s)
 			lastRemoval = s.LastRemoval()
 		}
 	})
 	return v, selfVotes && voters%2 == 0 && (isDue || lastRemoval > newest)
+}
+
+// viewCandidates returns the members that may vote, without their states.
+func viewCandidates(s *pinset.State) View {
+	v := View{KeepsOneVoter: s.KeepsOneVoter()}
+	for _, x := range s.Members() {
+		if x.MayVote {
+			v.Members = append(v.Members, report.Member{Peer: x.Peer, Vote: x.Vote, MayVote: true, AtOnce: s.VotesAtOnce(x),
+				Roles: s.Roles(x.Peer), By: x.By, Index: x.Index})
+		}
+	}
+	return v
 }
 
 // pollCandidates records in v which of its members are online, and which of these are behind.
@@ -113,7 +126,9 @@ func (l *Leader) pollCandidates(ctx context.Context, n *raftnode.Node, v *View) 
 	ctx, cancel := context.WithTimeout(ctx, wire.StatusPollWait)
 	defer cancel()
 
+	began := time.Now()
 	commit := n.CommitIndex()
+	v.Ready = map[pinset.Peer]bool{}
 	v.Up = map[pinset.Peer]bool{l.Self: true}
 	v.Behind = map[pinset.Peer]bool{}
 	var mu sync.Mutex
@@ -131,13 +146,26 @@ func (l *Leader) pollCandidates(ctx context.Context, n *raftnode.Node, v *View) 
 			defer mu.Unlock()
 			v.Up[m.Peer] = true
 			v.Behind[m.Peer] = IsBehind(*a.Status, commit)
+			v.Ready[m.Peer] = IsReady(*a.Status, commit)
 		})
 	}
 	tasks.Wait()
+
+	for _, m := range v.Members {
+		if !v.Up[m.Peer] && m.Vote == pinset.Voter && n.LastAcked(m.Peer).After(began) { // its answer needs a new stream, which is slower
+			v.Up[m.Peer] = true
+			v.Behind[m.Peer] = true
+		}
+	}
 }
 
 // IsBehind reports whether a member's log lacks more than the latest entries up to the leader's commit index.
 func IsBehind(st report.Status, commit uint64) bool { return max(st.Last, st.Applied)+lagMax < commit }
+
+// IsReady reports whether a learner could vote at once. In a small group, one that has not received anything yet is not behind.
+func IsReady(st report.Status, commit uint64) bool {
+	return st.Applied > 0 && !IsBehind(st, commit) && !st.DiskHangs
+}
 
 // findSpareVoter returns the member that gives up its vote, if the number of voters is even. It returns none if a learner will
 // make the number odd, or if the other voters could not decide at once.

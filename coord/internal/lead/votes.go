@@ -72,31 +72,49 @@ func nextConfigChange(members []pinset.Member, servers []raftnode.Server) (raftn
 
 // promoteLearners gives votes to waiting learners that have been up to date for a while, one after the other.
 func (l *Leader) promoteLearners(ctx context.Context, n *raftnode.Node, t *tenure) error {
-	var members []pinset.Member
-	atOnce := map[pinset.Peer]bool{}
-	n.FSM.View(func(s *pinset.State) {
-		members = s.Members()
-		for _, x := range members {
-			atOnce[x.Peer] = s.VotesAtOnce(x)
-		}
-	})
-	waiting := slices.DeleteFunc(slices.Clone(members), func(x pinset.Member) bool {
-		return x.Vote != pinset.Learner || !x.MayVote
-	})
+	members, atOnce := listVotersAndWaiting(n)
+	waiting := slices.DeleteFunc(members, func(x pinset.Member) bool { return x.Vote == pinset.Voter })
 	if len(waiting) == 0 {
 		clear(t.caughtUpSince)
 		return nil
 	}
 	l.pollLearnerProgress(ctx, n, t, waiting)
+
+	unlock, err := l.LockVotes(ctx)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+
+	members, atOnce = listVotersAndWaiting(n) // a request may have changed them during the poll
 	for _, p := range learnersToPromote(members, atOnce, t.caughtUpSince, time.Now()) {
-		if err := l.proposeCommand(ctx, n, &pinset.SetMember{Peer: p, Vote: pinset.Voter}); err != nil {
-			return err
-		}
-		if err := l.reconcileRaftConfig(ctx, n); err != nil {
+		if err := l.promote(ctx, n, p); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// listVotersAndWaiting leaves out the members that vote only as successors.
+func listVotersAndWaiting(n *raftnode.Node) (members []pinset.Member, atOnce map[pinset.Peer]bool) {
+	atOnce = map[pinset.Peer]bool{}
+	n.FSM.View(func(s *pinset.State) {
+		keepsOneVoter := s.CountVoters() == 1 && s.HasOneVoterMark()
+		for _, x := range s.Members() {
+			atOnce[x.Peer] = s.VotesAtOnce(x)
+			if x.Vote == pinset.Voter || atOnce[x.Peer] || (x.MayVote && !keepsOneVoter) {
+				members = append(members, x)
+			}
+		}
+	})
+	return members, atOnce
+}
+
+func (l *Leader) promote(ctx context.Context, n *raftnode.Node, p pinset.Peer) error {
+	if err := l.proposeCommand(ctx, n, &pinset.SetMember{Peer: p, Vote: pinset.Voter}); err != nil {
+		return err
+	}
+	return l.reconcileRaftConfig(ctx, n)
 }
 
 // learnersToPromote returns the learners that become voters now, so that there are 1, 3 or 5 voters. Learners
@@ -147,39 +165,6 @@ func (l *Leader) pollLearnerProgress(ctx context.Context, n *raftnode.Node, t *t
 	tasks.Wait()
 }
 
-// PromoteSuccessor gives a vote to a waiting learner if this member is the only voter and is about to leave or
-// to lose its vote. Otherwise no voter would be left to give votes. The caller has called LockVotes.
-func (l *Leader) PromoteSuccessor(ctx context.Context, n *raftnode.Node, by pinset.Peer, leaves bool) error {
-	var members []pinset.Member
-	n.FSM.View(func(s *pinset.State) {
-		self := l.Self
-		last := leaves && s.Counts().Admins == 1 && s.Roles(self).Has(pinset.RoleAdmin) // the last admin can't leave the group, so no successor is needed
-		if !last && ((leaves && by == self) || s.Roles(by).Has(pinset.RoleAdmin)) {
-			members = s.Members()
-		}
-	})
-	if slices.ContainsFunc(members, func(x pinset.Member) bool { return x.Vote == pinset.Voter && x.Peer != l.Self }) {
-		return nil
-	}
-
-	for _, x := range members {
-		if x.Vote == pinset.Voter || !x.MayVote {
-			continue
-		}
-		asked, cancel := context.WithTimeout(ctx, wire.StatusPollWait)
-		a, err := l.Member.Ask(asked, x.Peer, wire.Request{Op: wire.OpStatus, Read: wire.ReadStale})
-		cancel()
-		if err != nil || a.Status == nil || a.Status.Applied+raftnode.RecentLogs < n.CommitIndex() {
-			continue
-		}
-		if err := l.proposeCommand(ctx, n, &pinset.SetMember{Peer: x.Peer, Vote: pinset.Voter}); err != nil {
-			return err
-		}
-		return l.reconcileRaftConfig(ctx, n)
-	}
-	return nil
-}
-
 // ExplainWaiting returns why a learner that may vote has no vote yet. For any other member, it returns "". The
 // parameter members has all members of the group.
 func ExplainWaiting(members []report.Member, m report.Member) string {
@@ -197,6 +182,8 @@ func ExplainWaiting(members []report.Member, m report.Member) string {
 		}
 	}
 	switch n := voters + 1; {
+	case m.IsSuccessor:
+		return "until the only voter leaves or loses its vote, because an admin has left the vote to one member"
 	case voters >= votersMax:
 		return fmt.Sprintf("the group has %d voters, and takes no more", voters)
 	case m.AtOnce || n%2 == 1 || waiting > 1:

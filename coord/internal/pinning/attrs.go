@@ -12,7 +12,7 @@ import (
 
 // findMemberWithoutAttrs returns a member that keeps a directory, and has answered that it lacks its attributes, or "".
 func findMemberWithoutAttrs(p report.Pin, answers map[report.Peer]report.Holding) report.Peer {
-	for _, member := range slices.Concat(p.Holders, replica.ListVolunteers(p, answers)) {
+	for _, member := range slices.Concat(p.Holders, p.Copies, replica.ListVolunteers(p, answers)) {
 		if answers[member].AwaitsAttrs {
 			return member
 		}

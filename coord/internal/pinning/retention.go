@@ -32,8 +32,11 @@ func (job *Job) readRetention(ctx context.Context) {
 	if job.Replaced.IsZero() { // an earlier request has pinned it, but may have ended before its copies
 		return
 	}
-	job.KeepsYear = areAllAmong(job.Holders, versions.Copying)
-	job.KeepsFirst = areAllAmong(job.Holders, versions.Keeping) && !versions.IsFirstDeleted
+	awake := slices.DeleteFunc(slices.Concat(job.Holders, job.checks.copies), func(member report.Peer) bool {
+		return slices.Contains(versions.Silent, member)
+	})
+	job.KeepsYear = areAllAmong(awake, versions.Copying)
+	job.KeepsFirst = areAllAmong(awake, versions.Keeping) && !versions.IsFirstDeleted
 	job.Cramped = versions.LacksRoom()
 	job.Evicted = ListEvicted(job.before, versions)
 }

@@ -3,6 +3,7 @@ package pinning
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
@@ -41,7 +42,7 @@ func (pn *Pinner) awaitProvenReplicas(ctx context.Context, job *Job) error {
 		}
 
 		round := wait.NewRound(p, holdings, time.Now())
-		progress := report.PinProgress{ID: job.ID, PinHealth: round.Health, Silent: findSilentHolder(p, holdings)}
+		progress := report.PinProgress{ID: job.ID, PinHealth: round.Health, Silent: findAwaitedHolder(p, holdings, order.Copies)}
 		if progress != last && order.Progress != nil {
 			order.Progress(progress)
 			last = progress
@@ -142,8 +143,19 @@ func (job *Job) explainEndOfPin(ctx context.Context) error {
 		WithHint("p2pshare pins shows the copies of the newer version")
 }
 
-// findSilentHolder returns a member that should store a replica of p and has not answered, or "".
-func findSilentHolder(p report.Pin, answers map[report.Peer]report.Holding) report.Peer {
+// findAwaitedHolder returns a holder that does not answer, if the wait can't end without it. Otherwise it returns "".
+func findAwaitedHolder(p report.Pin, answers map[report.Peer]report.Holding, copies int) report.Peer {
+	able := slices.Clone(p.Copies)
+	for member, x := range answers {
+		if x.StandsIn || x.CanStandIn || slices.Contains(p.Holders, member) {
+			able = append(able, member)
+		}
+	}
+	slices.Sort(able)
+	if len(slices.Compact(able)) >= cmp.Or(copies, len(p.Holders)) {
+		return ""
+	}
+
 	for _, holder := range p.Holders {
 		if _, answered := answers[holder]; !answered {
 			return holder

@@ -138,7 +138,7 @@ func (l *Log) writeUnderWatchdog(what string, fn func() error) error {
 	case errors.Is(err, wal.ErrClosed):
 		return err
 	case err == nil:
-		return l.Err() // if the watchdog has stopped the log in the meantime, the write does not count
+		return l.Err() // if another write has stopped the log in the meantime, the write does not count
 	}
 	if errors.Is(err, ErrDiskFull) && l.Err() == nil {
 		return err
@@ -246,8 +246,7 @@ func (l *Log) startBackgroundSync() {
 	}()
 }
 
-// awaitSyncedOrStopped waits until all batches are synced or the log has stopped. The watchdog stops the log if a write
-// hangs.
+// awaitSyncedOrStopped waits until all batches are synced or the log has stopped.
 func (l *Log) awaitSyncedOrStopped() error {
 	if pending := l.ahead.lastSyncDone(); pending != nil {
 		select {

@@ -174,19 +174,21 @@ func TestSyncThatFailsBehindStoreLogsAheadStopsTheLog(t *testing.T) {
 	}
 }
 
-func TestSyncThatHangsBehindStoreLogsAheadStopsTheLog(t *testing.T) {
+func TestSyncThatHangsBehindStoreLogsAheadIsAwaited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // a busy disk takes no time on the simulated clock
-		slow := make(chan struct{}, 1)
-		log, g := openGated(t, Config{SlowAfter: 10 * time.Millisecond, StopAfter: 30 * time.Millisecond,
-			OnSlow: func() { slow <- struct{}{} }})
+		log, g := openGated(t, Config{SlowAfter: 10 * time.Millisecond})
 		g.shut()
-		defer g.release(nil)
 		if err := log.StoreLogsAhead(entriesFrom(4, 4)); err != nil {
 			t.Fatal(err)
 		}
-		<-slow
-		if err := log.AwaitSynced(4); !errors.Is(err, ErrStopped) {
-			t.Errorf("AwaitSynced = %v, want ErrStopped", err)
+		time.Sleep(time.Minute)
+		if !log.Hangs() || log.Synced() != 3 {
+			t.Errorf("Hangs = %v, and synced = %d, want true and 3", log.Hangs(), log.Synced())
+		}
+
+		g.release(nil)
+		if err := log.AwaitSynced(4); err != nil {
+			t.Errorf("AwaitSynced = %v, want nil", err)
 		}
 	})
 }

@@ -68,13 +68,10 @@ type Config struct {
 	// 50 ms in tests.
 	SlowAfter time.Duration
 
-	// OnSlow is called once for a write that takes longer than SlowAfter, in its own goroutine; may be nil.
+	// OnSlow is called for a write that takes longer than SlowAfter, and every SlowAgain until it ends; may be nil. It must not block.
 	// The write blocks Raft's main loop, so a leader can't transfer its leadership. To get another leader,
 	// close Raft's transport, which stops the heartbeats.
 	OnSlow func()
-
-	// StopAfter is how long a write may take before the log stops as if the write had failed; 0 means 10 s.
-	StopAfter time.Duration
 
 	// Log receives messages about damage that was repaired or skipped; nil disables them.
 	Log *slog.Logger
@@ -96,7 +93,9 @@ type Faults struct {
 const (
 	segmentSizeDefault = 16 << 20
 	slowAfterDefault   = 5 * time.Second
-	stopAfterDefault   = 10 * time.Second
+
+	// SlowAgain is the time between two calls of Config.OnSlow.
+	SlowAgain = time.Second
 
 	// watermarkEvery is the minimum time between two writes of the watermark. It limits how much damage in
 	// the last batch can stay undetected (see Open).
@@ -118,9 +117,8 @@ func (c Config) withDefaults() (Config, error) {
 		return c, fmt.Errorf("raftlog: Config.SegmentSize is %d: from 4 KiB to 1 GiB", c.SegmentSize)
 	}
 	c.SlowAfter = cmp.Or(c.SlowAfter, slowAfterDefault)
-	c.StopAfter = cmp.Or(c.StopAfter, stopAfterDefault)
-	if c.SlowAfter < 0 || c.StopAfter < c.SlowAfter {
-		return c, fmt.Errorf("raftlog: Config.StopAfter (%s) is shorter than SlowAfter (%s)", c.StopAfter, c.SlowAfter)
+	if c.SlowAfter < 0 {
+		return c, fmt.Errorf("raftlog: Config.SlowAfter is %s: it must not be negative", c.SlowAfter)
 	}
 	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	if c.Faults.File == nil {
@@ -137,10 +135,10 @@ func (c Config) withDefaults() (Config, error) {
 //
 // The first failed write stops the log. All later writes fail with ErrStopped, Failed is closed, and Err
 // returns the reason. After a failed fsync, the kernel may have dropped the data and report success the next
-// time. So only a new process that reads the disk can know what is stored. Reads of acknowledged entries
+// time. So only Open, which reads the disk, can know what is stored. Reads of acknowledged entries
 // still work, because they are correct, and Raft panics if a read fails.
 //
-// A full disk does not stop the log: see ErrDiskFull.
+// A slow write only waits: see Hangs. A full disk does not stop the log either: see ErrDiskFull.
 type Log struct {
 	stopState
 	*rawLog // provides FirstIndex, LastIndex, IsMonotonic, Get and GetUint64
@@ -201,7 +199,7 @@ func Open(dir string, c Config) (*Log, *Snapshots, error) {
 		return nil, nil, err
 	}
 	l := &Log{c: c, stopState: stopState{failed: make(chan struct{})}, appending: make(chan struct{}, 1), committedRaised: make(chan struct{}, 1)}
-	l.watchdog = watchdog{c: c, fail: l.fail}
+	l.watchdog = watchdog{c: c}
 	if err := l.verifyAndOpenFiles(dir, snapshots); err != nil {
 		return nil, nil, errors.Join(err, l.closeFiles())
 	}
@@ -275,8 +273,8 @@ func (l *Log) verifyAndOpenFiles(dir string, snapshots *Snapshots) error {
 }
 
 // dropPageCaches drops the cached pages of files that are written in place, so that they are read from the disk.
-// After a failed fsync, the system may still have data in memory that the disk has refused, and the next
-// process would read it. Data that is not written yet stays in memory.
+// After a failed fsync, the system may still have data in memory that the disk has refused, and
+// Open would read it. Data that is not written yet stays in memory.
 func dropPageCaches(dir string) error {
 	segments, err := filepath.Glob(filepath.Join(dir, logDir, "*.wal"))
 	for _, path := range append(segments, filepath.Join(dir, logDir, stateName), filepath.Join(dir, watermarkName)) {
@@ -423,7 +421,10 @@ func (l *Log) Close() error {
 }
 
 func (l *Log) closeFiles() error {
+	l.appending <- struct{}{}
+	defer func() { <-l.appending }()
 	l.awaitSynced() // wait for the running sync here; otherwise wal.Close waits for it with raft-wal's write lock held
+
 	var errs []error
 	switch {
 	case l.rawLog != nil:

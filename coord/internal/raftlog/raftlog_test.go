@@ -346,7 +346,7 @@ func TestWipedMemberMustNotVote(t *testing.T) {
 }
 
 func TestConfigIsValidated(t *testing.T) {
-	for _, c := range []Config{{SegmentSize: 1}, {SlowAfter: -1}, {SlowAfter: time.Hour}} {
+	for _, c := range []Config{{SegmentSize: 1}, {SlowAfter: -1}} {
 		if _, _, err := Open(t.TempDir(), c); err == nil {
 			t.Errorf("Open with %+v: no error", c)
 		}

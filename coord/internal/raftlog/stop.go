@@ -10,8 +10,8 @@ import (
 	"syscall"
 )
 
-// ErrStopped is returned by all writes after a failed write. It wraps the first error. The process should
-// exit, because only reading the data again shows what is on the disk.
+// ErrStopped is returned by all writes after a failed write. It wraps the first error. Close the log and
+// open it again, because only reading the data again shows what is on the disk.
 var ErrStopped = errors.New("the Raft log has stopped after a failed write")
 
 // ErrDiskFull is returned by a write that needs more disk space. Nothing was written, the log has not

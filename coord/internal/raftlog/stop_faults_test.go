@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -195,14 +196,13 @@ func TestFailureWhileChangingSegmentsStopsTheLog(t *testing.T) {
 	mustHold(t, l, 1, last)
 }
 
-func TestWatchdog(t *testing.T) {
+func TestSlowWriteWaitsAndIsReportedUntilItEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // a busy disk takes no time on the simulated clock
 		d := new(disk)
-		slow := make(chan struct{}, 10)
+		var reports atomic.Int64
 		c := d.config()
 		c.SlowAfter = 50 * time.Millisecond
-		c.StopAfter = time.Second
-		c.OnSlow = func() { slow <- struct{}{} }
+		c.OnSlow = func() { reports.Add(1) }
 		dir := t.TempDir()
 		l, _ := mustOpen(t, dir, c)
 		mustStore(t, l, 1, 10, 10)
@@ -211,23 +211,23 @@ func TestWatchdog(t *testing.T) {
 		d.fail(".wal", nil, nil, hang)
 		result := make(chan error)
 		go func() { result <- l.StoreLogs(batch(11, 10)) }()
-		<-slow
-		<-l.Failed()
-		close(hang) // the write succeeds, but too late
-		if err := <-result; !errors.Is(err, ErrStopped) {
-			t.Errorf("StoreLogs that took longer than StopAfter = %v, want ErrStopped", err)
+		time.Sleep(time.Hour)
+		if !l.Hangs() || l.Err() != nil {
+			t.Errorf("after an hour, Hangs = %v and Err = %v, want true and nil", l.Hangs(), l.Err())
 		}
-		if len(slow) > 0 {
-			t.Error("OnSlow was called twice for one write")
+
+		close(hang)
+		if err := <-result; err != nil || l.Hangs() {
+			t.Errorf("StoreLogs = %v, and Hangs = %v, want nil and false", err, l.Hangs())
 		}
-		if !strings.Contains(l.Err().Error(), "pending") {
-			t.Errorf("Err() = %v, want a word on the write that is pending", l.Err())
+		time.Sleep(time.Hour)
+		if got, want := reports.Load(), int64(time.Hour/SlowAgain); got != want {
+			t.Errorf("OnSlow was called %d times, want %d", got, want)
 		}
+
 		l.Close()
 		l, _ = mustOpen(t, dir, small)
-		if _, last := bounds(l); last != 10 && last != 20 {
-			t.Errorf("afterwards the log ends at %d, want 10 or 20", last)
-		}
+		mustHold(t, l, 1, 20)
 	})
 }
 
@@ -236,7 +236,6 @@ func TestSlowWriteThatEndsIsKept(t *testing.T) {
 	slow := make(chan struct{}, 1)
 	c := d.config()
 	c.SlowAfter = time.Millisecond
-	c.StopAfter = time.Hour
 	c.OnSlow = func() {
 		select {
 		case slow <- struct{}{}:

@@ -1,9 +1,9 @@
 package raftlog
 
 import (
-	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -17,7 +17,7 @@ import (
 // Source: hashicorp/raft#503.
 type watchdog struct {
 	c    Config
-	fail func(error)
+	slow atomic.Int32 // number of pending writes that have taken longer than SlowAfter
 
 	mu      sync.Mutex // guards the fields below
 	pending []*pendingWrite
@@ -28,7 +28,7 @@ type watchdog struct {
 type pendingWrite struct {
 	what  string
 	since time.Time
-	slow  bool // OnSlow has been called
+	slow  bool // it counts in watchdog.slow
 }
 
 // beginWrite starts to monitor a write.
@@ -40,7 +40,7 @@ func (w *watchdog) beginWrite(what string) *pendingWrite {
 	switch {
 	case w.set: // the timer is still running for an earlier write
 	case w.timer == nil:
-		w.timer = time.AfterFunc(w.c.SlowAfter, w.warnOrStopIfOverdue)
+		w.timer = time.AfterFunc(w.c.SlowAfter, w.reportSlowWrites)
 	default:
 		w.timer.Reset(w.c.SlowAfter)
 	}
@@ -53,50 +53,47 @@ func (w *watchdog) endWrite(p *pendingWrite) {
 	defer w.mu.Unlock()
 	i := slices.Index(w.pending, p)
 	w.pending = slices.Delete(w.pending, i, i+1)
+	if p.slow {
+		w.slow.Add(-1)
+	}
 }
 
-// warnOrStopIfOverdue warns about slow writes, and stops the log if a write has taken longer than StopAfter. It
-// restarts the timer while writes are pending.
-func (w *watchdog) warnOrStopIfOverdue() {
-	slow, stuck := w.collectOverdueAndRearm(time.Now())
-	for _, p := range stuck {
-		w.fail(fmt.Errorf("%s: still pending after %s", p.what, w.c.StopAfter))
-	}
-	for _, p := range slow {
+// Hangs reports whether a write has been waiting for longer than Config.SlowAfter.
+func (l *Log) Hangs() bool { return l.watchdog.slow.Load() > 0 }
+
+func (w *watchdog) reportSlowWrites() {
+	for _, p := range w.markSlowAndRearm(time.Now()) {
 		w.c.Log.Warn("a write to the Raft log is slow", "write", p.what, "took", w.c.SlowAfter)
-		if w.c.OnSlow != nil {
-			go w.c.OnSlow() // in its own goroutine, because warnOrStopIfOverdue must not wait for OnSlow
-		}
+	}
+	if w.slow.Load() > 0 && w.c.OnSlow != nil {
+		w.c.OnSlow()
 	}
 }
 
-func (w *watchdog) collectOverdueAndRearm(now time.Time) (slow, stuck []*pendingWrite) {
+// markSlowAndRearm returns the writes that have just become slow. It restarts the timer while writes are pending.
+func (w *watchdog) markSlowAndRearm(now time.Time) (marked []*pendingWrite) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	next := time.Duration(-1)
+
+	next := max(w.c.SlowAfter, SlowAgain)
 	for _, p := range w.pending {
-		age := now.Sub(p.since)
-		if age >= w.c.SlowAfter && !p.slow {
+		wait := w.c.SlowAfter - now.Sub(p.since)
+		if wait <= 0 && !p.slow {
 			p.slow = true
-			slow = append(slow, p)
+			w.slow.Add(1)
+			marked = append(marked, p)
 		}
-		wait := w.c.StopAfter - age
-		if wait <= 0 {
-			stuck = append(stuck, p)
-			continue
+		if p.slow {
+			wait = SlowAgain
 		}
-		if !p.slow {
-			wait = w.c.SlowAfter - age
-		}
-		if next < 0 || wait < next {
-			next = wait
-		}
+		next = min(next, wait)
 	}
-	w.set = next >= 0
+
+	w.set = len(w.pending) > 0
 	if w.set {
 		w.timer.Reset(next)
 	}
-	return slow, stuck
+	return marked
 }
 
 func (w *watchdog) stop() {

@@ -40,11 +40,11 @@ const RPCTimeout = 3 * time.Second
 
 // Other time limits. Those of elections are in election.go.
 const (
-	enqueueTimeout  = time.Second      // time without a response after which Raft's main loop is considered blocked by the disk
-	changeTimeout   = 5 * time.Second  // time limit for changing Raft's list of members
-	handOverTimeout = 2 * time.Second  // time limit for transferring leadership before a stop
-	shutdownTimeout = 3 * time.Second  // time limit for ending Raft's goroutines, one of which may hang in a write
-	muteTime        = 15 * time.Second // how long Carrier.Mute lasts; longer than raftlog.Config.StopAfter, so that the log has stopped by then
+	enqueueTimeout  = time.Second           // time without a response after which Raft's main loop is considered blocked by the disk
+	changeTimeout   = 5 * time.Second       // time limit for changing Raft's list of members
+	handOverTimeout = 2 * time.Second       // time limit for transferring leadership before a stop
+	shutdownTimeout = 3 * time.Second       // time limit for ending Raft's goroutines, one of which may hang in a write
+	muteTime        = 2 * raftlog.SlowAgain // how long Carrier.Mute lasts; it is renewed while the write hangs
 )
 
 // These values control when Raft takes a snapshot and how much of the log it keeps. A member that was offline
@@ -69,6 +69,8 @@ type Config struct {
 	Carrier Carrier
 	// Bootstrap creates a new group with this member as the only voter, if the directory is empty.
 	Bootstrap bool
+	// Joined is the log index at which this member has joined the group; 0: unknown.
+	Joined uint64
 	// Votes reports whether a member is a voter: see learnerCarrier.
 	Votes func(pinset.Peer) bool
 	// OnMembers is called without locks when the members may have changed.
@@ -95,13 +97,14 @@ type Node struct {
 	// End is the last index that the log had when this Node was opened.
 	End uint64
 
-	config   Config
-	recent   raft.LogStore // Log with its last entries cached in memory
-	planner  planner
-	acks     *ackCarrier
-	logRuns  sync.WaitGroup // running calls of Log.Run
-	reign    reign
-	caughtUp atomic.Bool // see CaughtUp
+	config    Config
+	recent    raft.LogStore // Log with its last entries cached in memory
+	planner   planner
+	acks      *ackCarrier
+	logRuns   sync.WaitGroup // running calls of Log.Run
+	reign     reign
+	caughtUp  atomic.Bool // see CaughtUp
+	isStarted atomic.Bool // Open has set all fields
 	// compared is the term of a leader that is known to have all committed changes of this member; 0: there is
 	// none. Only in this term may a leader's snapshot replace these changes; see comparedSnapshots.
 	compared atomic.Uint64
@@ -114,6 +117,7 @@ type Node struct {
 	fenceTerm atomic.Uint64 // the last term in which a barrier was applied here
 
 	closing   chan struct{} // closed when Close begins
+	closed    chan struct{} // see Closed
 	closeOnce sync.Once
 	closeErr  error
 }
@@ -127,11 +131,12 @@ func Open(c Config) (*Node, error) {
 		fencing: make(chan struct{}, 1),
 		ended:   make(chan error, 1),
 		closing: make(chan struct{}),
+		closed:  make(chan struct{}),
 	}
 
 	files := c.Raftlog
 	files.Log = c.Log
-	files.OnSlow = func() { n.acks.Mute(muteTime) }
+	files.OnSlow = n.makeWayForNewLeader
 	log, snapshots, err := raftlog.Open(c.Dir, files)
 	if err != nil {
 		return nil, errors.Join(err, n.acks.Close())
@@ -153,10 +158,18 @@ func Open(c Config) (*Node, error) {
 		return nil, errors.Join(err, n.acks.Close(), log.Close())
 	}
 
+	n.isStarted.Store(true)
 	if !n.HasOtherVoters() { // there is no leader to wait for
 		n.checkLeaderNow()
 	}
 	return n, nil
+}
+
+// makeWayForNewLeader stops the heartbeats of a leader whose disk hangs. If no other member could lead, the group waits.
+func (n *Node) makeWayForNewLeader() {
+	if n.isStarted.Load() && n.IsBeingReplaced() {
+		n.acks.Mute(muteTime)
+	}
 }
 
 // startRaft sets n.Raft, and applies the entries that are known to be committed. After an error, the caller shuts n.Raft down if
@@ -252,8 +265,8 @@ func (n *Node) Run(ctx context.Context) error {
 	return errors.Join(err, <-ended)
 }
 
-// RunLog runs the log until ctx ends and returns the error that stopped it. If the log has stopped, it does
-// not wait for Log.Run, which may hang in a write.
+// RunLog runs the log until ctx ends and returns the error that stopped it. It does not wait for Log.Run, which may hang in a
+// write.
 func (n *Node) RunLog(ctx context.Context) error {
 	ended := make(chan error, 1)
 	n.logRuns.Go(func() { ended <- n.Log.Run(ctx) })
@@ -262,11 +275,13 @@ func (n *Node) RunLog(ctx context.Context) error {
 		return err
 	case <-n.Log.Failed():
 		return n.Log.Err()
+	case <-ctx.Done():
+		return nil
 	}
 }
 
 // Close stops Raft and closes the stores. If handOver is true, a leader first transfers its leadership to
-// another voter, which avoids an election.
+// another voter, which avoids an election. If a write hangs, Close returns before the stores are closed: see Closed.
 func (n *Node) Close(handOver bool) error {
 	n.closeOnce.Do(func() {
 		close(n.closing)
@@ -275,8 +290,11 @@ func (n *Node) Close(handOver bool) error {
 	return n.closeErr
 }
 
+// Closed returns a channel that is closed with the stores. Nobody may open them before, because a late write would damage them.
+func (n *Node) Closed() <-chan struct{} { return n.closed }
+
 func (n *Node) stopRaftAndCloseLog(handOver bool) error {
-	if handOver && n.Leads() && n.HasOtherVoters() {
+	if handOver && n.Leads() && n.HasOtherVoters() && !n.Log.Hangs() {
 		defer n.acks.markTransferRunning()()
 		awaitFutureWithTimeout(handOverTimeout, n.Raft.LeadershipTransfer())
 	}
@@ -285,35 +303,24 @@ func (n *Node) stopRaftAndCloseLog(handOver bool) error {
 	// Close the streams first. Otherwise Raft waits for other members before it ends.
 	n.acks.Close()
 	shutdown := n.Raft.Shutdown()
-	down := awaitFutureWithTimeout(shutdownTimeout, shutdown)
-	n.acks.Close() // closes streams that were opened in the meantime
-
-	if n.Log.Err() != nil && (down != nil || !n.awaitLogStopped(shutdownTimeout)) {
-		// A write hangs, and Log.Close waits for it. So close the log in the background. The process is about
-		// to exit.
-		go func() {
-			shutdown.Error()
-			n.logRuns.Wait()
-			n.Log.Close()
-		}()
-		return nil
-	}
-	return n.Log.Close()
-}
-
-// awaitLogStopped waits for all calls of Log.Run and reports whether they have returned in time.
-func (n *Node) awaitLogStopped(atMost time.Duration) (inTime bool) {
-	ended := make(chan struct{})
-	go func() { // this goroutine ends with the hanging write or with the process
+	var err error
+	go func() { // this goroutine ends with the hanging write, or with the process
+		defer close(n.closed)
+		awaitFutureWithTimeout(shutdownTimeout, shutdown)
+		n.acks.Close() // closes streams that were opened in the meantime
 		n.logRuns.Wait()
-		close(ended)
+		err = n.Log.Close()
 	}()
 
-	select {
-	case <-ended:
-		return true
-	case <-time.After(atMost):
-		return false
+	for tick := time.Tick(raftlog.SlowAgain); ; {
+		select {
+		case <-n.closed:
+			return err
+		case <-tick:
+			if n.Log.Hangs() {
+				return nil
+			}
+		}
 	}
 }
 
@@ -335,6 +342,15 @@ func awaitFuture(ctx context.Context, f raft.Future) error {
 		return ctx.Err()
 	}
 }
+
+// awaitCall is awaitFuture for a call that blocks while Raft's main loop hangs in a write.
+func awaitCall(ctx context.Context, call func() raft.Future) error {
+	return awaitFuture(ctx, lateFuture(call))
+}
+
+type lateFuture func() raft.Future
+
+func (f lateFuture) Error() error { return f().Error() }
 
 // Change is a change of one member in Raft's configuration.
 type Change int

@@ -23,18 +23,25 @@ func (n *Node) CommitIndex() uint64 { return n.Raft.CommitIndex() }
 func (n *Node) AppliedIndex() uint64 { return n.Raft.AppliedIndex() }
 
 // CaughtUp reports whether this member has applied all known commits at least once since it started. Before
-// that, its state may lack recent changes of permissions.
+// that, its state may lack recent changes of permissions. A leader reports only those commits that it has sent, so a new
+// member must also have reached Config.Joined.
 func (n *Node) CaughtUp() bool {
 	if n.caughtUp.Load() {
 		return true
 	}
 	last := n.CommitIndex()
-	if last == 0 || n.FSM.View(nil) < n.lastCommandIndex(last) { // the commit index is 0 until a leader sends it
+	if last == 0 || n.FSM.View(nil) < max(n.lastCommandIndex(last), n.config.Joined) { // the commit index is 0 until a leader sends it
 		return false
 	}
 	n.caughtUp.Store(true)
 	return true
 }
+
+// HasJoined reports whether a state includes this member's joining: see Config.Joined.
+func (n *Node) HasJoined(s *pinset.State) bool { return s.Index() >= n.config.Joined }
+
+// IsBeingReplaced reports whether this member leads although its disk hangs, so that the other voters elect a new leader.
+func (n *Node) IsBeingReplaced() bool { return n.Log.Hangs() && n.Leads() && n.HasOtherVoters() }
 
 // lastCommandIndex returns the index of the last command at or before the given index, or 0 if a snapshot has
 // replaced that part of the log. It is needed because Raft's own applied index increases before the FSM has

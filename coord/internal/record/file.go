@@ -83,9 +83,9 @@ type File struct {
 	// Removed is set when this member was removed from the group.
 	Removed *Removal `json:"removed,omitempty"`
 
-	// Joined is the log index at which this peer joined, 0 after a restart. A removal with a lower index is
-	// from an earlier membership.
-	Joined uint64 `json:"-"`
+	// Joined is the log index at which this peer joined; 0: it has not joined in this epoch, or with a release up to 0.5.0.
+	// Whatever the log says about this peer before that index is from an earlier membership.
+	Joined uint64 `json:"joined,omitempty"`
 }
 
 type KnownMember struct {

@@ -155,6 +155,9 @@ func (r *Replicator) recordFetchResult(f fetchResult) {
 	}
 
 	problem := classifyFetchError(f.err)
+	if pin, _ := r.State.Pin(f.id); problem == report.ProblemDisk && r.volunteered[f.id] {
+		r.decline(pin)
+	}
 	if problem == report.ProblemRoom {
 		problem = r.answerLackOfRoom(f)
 	}

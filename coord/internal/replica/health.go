@@ -69,13 +69,11 @@ func HealthOf(p report.Pin, has map[pinset.Peer]report.Holding) report.PinHealth
 	return h
 }
 
-// ListVolunteers returns the members that try to store a pin for which the plan has no room, sorted by peer ID.
+// ListVolunteers returns the members that try to store a pin although they are no holders, sorted by peer ID.
 func ListVolunteers(p report.Pin, has map[pinset.Peer]report.Holding) (list []pinset.Peer) {
-	if p.Lack != "room" || p.Kind != pinset.KindDir {
-		return nil
-	}
+	lacksRoom := p.Lack == "room" && p.Kind == pinset.KindDir
 	for member, x := range has {
-		if x.Volunteers && !slices.Contains(p.Holders, member) {
+		if (x.StandsIn || (x.Volunteers && lacksRoom)) && !slices.Contains(p.Holders, member) {
 			list = append(list, member)
 		}
 	}

@@ -56,7 +56,7 @@ func TestTimeOfUnpinIsKnownAfterStart(t *testing.T) {
 			t.Errorf("%v after the unpin, it counts as %v ago, want %v", x.after, ago, x.want)
 		}
 	}
-	r.regretted = true
+	r.hasJudged.Store(true)
 	if now := noon.Add(time.Hour); !r.estimateUnpinTime(logged, now).Equal(now) {
 		t.Error("a content that was just unpinned counts as unpinned earlier")
 	}

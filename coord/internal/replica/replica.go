@@ -9,6 +9,7 @@
 // finds the differences between the plan and the disk, and informs the leader. fetch.go, scrub.go, prove.go
 // and release.go act on them. versions.go knows the earlier versions of names. thinning.go decides which of them stay, with
 // first.go and discard.go. room.go and loans.go make room for a pin, and review.go moves versions with their names.
+// standin.go and volunteer.go store pins that the plan assigns to others.
 // Inventory in store.go is shared by all groups: it has the store and its content.
 package replica
 
@@ -95,17 +96,16 @@ type Replicator struct {
 	results chan fetchResult // capacity FetchesMax, enough for all downloads whose result was not processed yet
 
 	// Only used by the goroutine that runs the method runReconcileLoop:
-	retries   retries
-	reported  map[content.ID]time.Time // when a difference between the store and the group's state was last reported to the leader
-	leader    peer.ID                  // the group's leader at the last step of the loop
-	active    map[content.ID]context.CancelFunc
-	State     *pinset.State // the group's state at the last step of the loop
-	epoch     pinset.Digest // epoch of State, see EpochOfState
-	unpinned  map[content.ID]ending
-	regretted bool      // this member has looked for unpinned replicas since it started
-	released  time.Time // time of the last check for replicas to delete
-	plan      *pinset.Plan
-	queue     []content.ID // content to download now
+	retries  retries
+	reported map[content.ID]time.Time // when a difference between the store and the group's state was last reported to the leader
+	leader   peer.ID                  // the group's leader at the last step of the loop
+	active   map[content.ID]context.CancelFunc
+	State    *pinset.State // the group's state at the last step of the loop
+	epoch    pinset.Digest // epoch of State, see EpochOfState
+	unpinned map[content.ID]ending
+	released time.Time // time of the last check for replicas to delete
+	plan     *pinset.Plan
+	queue    []content.ID // content to download now
 
 	volunteered    map[content.ID]bool // see volunteer.go
 	pinnedVersions int                 // number of replicas that stay as pinnedversions.go describes
@@ -117,8 +117,10 @@ type Replicator struct {
 	loans     storedList[loan]
 	displaced storedList[displacement]
 
+	standIns   standIns
 	reviews    reviews
 	copying    versionCopies
+	hasJudged  atomic.Bool // see HasJudged
 	awaitsPins atomic.Bool // a pin is to be downloaded, so earlier versions wait
 	labeling   sync.Mutex  // held while a purpose is read, changed and saved
 
@@ -130,7 +132,7 @@ type Replicator struct {
 	suspected  []content.ID                  // guarded by mu: replicas to verify first
 	discards   map[content.ID][]Discard      // guarded by mu
 	awaiting   map[content.ID]bool           // guarded by mu: see awaitsSuccessor
-	declined   map[content.ID]uint64         // guarded by mu: pins, with their log indices, for which this member has volunteered in vain
+	declined   map[content.ID]declinedPin    // guarded by mu
 	refusals   map[content.ID]refusal        // guarded by mu: for the downloads with ProblemRoom
 	proofs     map[content.ID]proofState     // for each content, the last proof that the members chosen to store it have their replicas
 
@@ -167,7 +169,8 @@ func Open(ctx context.Context, c Config) *Replicator {
 		attrs:    knownAttrs{stored: map[content.ID][]content.ID{}},
 		unpinned: map[content.ID]ending{},
 		discards: map[content.ID][]Discard{},
-		declined: map[content.ID]uint64{},
+		declined: map[content.ID]declinedPin{},
+		standIns: standIns{chosen: map[content.ID]bool{}},
 		refusals: map[content.ID]refusal{},
 		proofs:   map[content.ID]proofState{},
 		toProve:  make(chan content.ID, proofsPending),
@@ -194,6 +197,7 @@ func (r *Replicator) Run(ctx context.Context) error {
 	tasks.Go(func() error { return r.keepRequestingProofs(ctx) })
 	tasks.Go(func() error { return r.requestQueuedProofs(ctx) })
 	tasks.Go(func() error { return r.keepReviewing(ctx) })
+	tasks.Go(func() error { return r.keepStandingIn(ctx) })
 	return tasks.Wait()
 }
 
@@ -261,7 +265,7 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 	r.Member.SettleQuota()
 
 	state, plan := r.Raft.Plan()
-	if _, member := state.Member(r.Self); !member {
+	if _, member := state.Member(r.Self); !member || !r.Raft.HasJoined(state) {
 		return false, 0
 	}
 

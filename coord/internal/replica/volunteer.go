@@ -3,6 +3,7 @@ package replica
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -10,8 +11,17 @@ import (
 
 // The plan charges a directory with its whole size, because it does not know the files. But a member may have most of them
 // already, for example from a dated copy of the same folder. So if the plan has no room for a directory, the members that come
-// next try to store it anyway. Their stores charge only what it adds. A member that fails deletes nothing for it, and does not
-// try again.
+// next try to store it anyway. Their stores charge only what it adds. Members also volunteer for holders that are offline: see
+// standin.go. A volunteer that fails deletes nothing for the pin, and tries again only when all of it fits.
+
+// declineMin is the shortest time until a volunteer tries a pin again.
+const declineMin = 10 * time.Minute
+
+// declinedPin is a pin for which this member has volunteered in vain.
+type declinedPin struct {
+	index uint64 // of the pin
+	at    time.Time
+}
 
 // Volunteers reports whether this member tries to store a pin for which the plan has no room.
 func (r *Replicator) Volunteers(plan *pinset.Plan, id content.ID) bool {
@@ -24,39 +34,61 @@ func (r *Replicator) Volunteers(plan *pinset.Plan, id content.ID) bool {
 	if place.Lack != pinset.LackRoom || !slices.Contains(next, r.Self) {
 		return false
 	}
-	self, _ := plan.State().Member(r.Self)
-	isNeeded := len(pin.Copies) < place.Wanted && pin.Size <= self.Capacity
-	r.mu.Lock()
-	hasDeclined := r.declined[id] == pin.Index
-	r.mu.Unlock()
-	return r.Copies.Has(id) || (isNeeded && !hasDeclined)
+	return r.Copies.Has(id) || (len(pin.Copies) < place.Wanted && r.mayFit(plan.State(), pin))
 }
 
-// addVolunteered adds to d the directories that this member volunteers for. Their downloads wait until the planned ones were
+// mayFit reports whether it is worth trying to store a pin that the plan assigns to others.
+func (r *Replicator) mayFit(state *pinset.State, pin pinset.Pin) bool {
+	self, _ := state.Member(r.Self)
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return pin.Size <= self.Capacity && r.declined[pin.ID].index != pin.Index
+}
+
+// addVolunteered adds to d the pins that this member volunteers for. Their downloads wait until the planned ones were
 // tried, so that they take no room from these.
 func (r *Replicator) addVolunteered(d *storeDiff, plan *pinset.Plan) {
+	r.forgetDeclined(plan.State())
+
+	ids := r.listStandIns(plan)
+	for id := range plan.ShortDirs() {
+		if r.Volunteers(plan, id) {
+			ids = append(ids, id)
+		}
+	}
+
 	isBusy := r.isAnyUntried(d.missing)
 	r.volunteered = map[content.ID]bool{}
-	for id := range plan.ShortDirs() {
-		if !r.Volunteers(plan, id) {
-			continue
+	for _, id := range ids {
+		if !isBusy && !r.volunteered[id] && !r.Copies.Has(id) {
+			d.missing = append(d.missing, id)
 		}
 		r.volunteered[id] = true
 		d.planned[id] = true
-		if !isBusy && !r.Copies.Has(id) {
-			d.missing = append(d.missing, id)
-		}
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	maps.DeleteFunc(r.declined, func(id content.ID, index uint64) bool {
-		pin, _ := plan.State().Pin(id)
-		return pin.Index != index
-	})
 }
 
 func (r *Replicator) decline(pin pinset.Pin) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.declined[pin.ID] = pin.Index
+	r.declined[pin.ID] = declinedPin{pin.Index, time.Now()}
+}
+
+func (r *Replicator) forgetDeclined(state *pinset.State) {
+	r.mu.Lock()
+	isEmpty := len(r.declined) == 0
+	r.mu.Unlock()
+	if isEmpty {
+		return
+	}
+	usage := r.Copies.Store.Usage()
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	maps.DeleteFunc(r.declined, func(id content.ID, x declinedPin) bool {
+		pin, _ := state.Pin(id)
+		fits := pin.Size <= usage.Quota-usage.Used && (usage.Free < 0 || pin.Size <= usage.Free)
+		return pin.Index != x.index || (fits && time.Since(x.at) >= declineMin)
+	})
 }

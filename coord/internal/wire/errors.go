@@ -74,7 +74,7 @@ var words = map[Word]error{
 	WordStopped:  ErrStopped,
 	wordRemoved:  record.ErrRemoved,
 	wordSplit:    record.ErrSplit,
-	wordConflict: ErrConflict,
+	WordConflict: ErrConflict,
 	WordDenied:   ErrDenied,
 	WordNotFound: ErrNotFound,
 	WordUnknown:  ErrToken,
@@ -162,7 +162,7 @@ func IsFinal(err error) bool {
 }
 
 var finalWords = []Word{
-	wordConflict, WordDenied, WordNotFound, WordUnknown, wordUsed, wordExpired, wordExists, WordInvalid}
+	WordConflict, WordDenied, WordNotFound, WordUnknown, wordUsed, wordExpired, wordExists, WordInvalid}
 
 // MayBeDone reports whether a write with this answer may have been executed, or may be executed later. Older
 // members do not set Undone with the error no_leader, so the result is true for them.

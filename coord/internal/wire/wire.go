@@ -148,6 +148,8 @@ type Request struct {
 	NoStore   bool              `json:"no_store,omitempty"`
 
 	Committed uint64 `json:"committed,omitempty"` // rejoin
+	// KeepMajority is for "leave", "remove" and "unvote": refuse if too few voters would be online. Members up to 0.5.0 ignore it.
+	KeepMajority bool `json:"keep_majority,omitempty"`
 
 	IDs     []content.ID `json:"ids,omitempty"`     // for "pins": return only these pins; for "holding" and "discard": the content
 	Later   []content.ID `json:"later,omitempty"`   // for "discard" with a name: versions that go after a day; members up to 0.4.0 ignore it
@@ -199,7 +201,7 @@ const (
 	wordSplit     Word = "split"
 
 	// The same codes as in pinset.Code.
-	wordConflict Word = "conflict"
+	WordConflict Word = "conflict"
 	WordDenied   Word = "denied"
 	WordNotFound Word = "not_found"
 	WordUnknown  Word = "token_unknown"

@@ -5,6 +5,7 @@
 package groupsafety
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -48,8 +49,10 @@ func (c Change) CheckPlan() error {
 	}
 	refusal := fault.Errorf(fault.Refused, "%s", fault.OneLine(c.Plan.Unsafe))
 	takesLastVote := c.Op == "revoke" && c.Plan.Before.Voters > 0 && c.Plan.After.Voters == 0
-	switch { // the group refuses these changes even with --force
-	case c.Plan.LeavesNoAdmin:
+	switch {
+	case c.Plan.EndsGroup:
+		return refusal.WithHint("get the files that you need first: p2pshare pins lists them; --force ends the group anyway (the copies stay on this disk, and p2pshare gc lists them)")
+	case c.Plan.LeavesNoAdmin: // the group refuses this change and the next one even with --force
 		return refusal.WithHint("first add another admin: p2pshare group grant DEVICE admin")
 	case takesLastVote:
 		return refusal.WithHint("first let a member that is online vote: p2pshare group grant DEVICE voter")
@@ -70,6 +73,16 @@ func (c Change) CheckPlan() error {
 		hint += "; to add another admin first: p2pshare group grant DEVICE admin"
 	}
 	return refusal.WithHint("%s", hint)
+}
+
+// ExplainLostMajority rewords the refusal of a client with KeepMajority. It returns other errors unchanged.
+func ExplainLostMajority(err error) error {
+	refusal, isAnswer := errors.AsType[*coord.AnswerError](err)
+	if !isAnswer || !errors.Is(err, coord.ErrConflict) {
+		return err
+	}
+	return fault.Errorf(fault.Refused, "%s", fault.OneLine(refusal.Message)).
+		WithHint("a member has just gone offline: run the command again when it is back; --force makes the change anyway")
 }
 
 // CheckLastCopies returns an error if a member that leaves or is removed has the last replica of a content.
@@ -159,6 +172,8 @@ func WarnAboutVotes(members []coord.Member) string {
 	switch {
 	case len(candidates) != 2:
 		return ""
+	case candidates[0].IsSuccessor || candidates[1].IsSuccessor:
+		return "one member votes; the second gets its vote when the first leaves, or when you revoke the first"
 	case candidates[0].Vote == candidates[1].Vote:
 		return "two voters are left, and pinning needs both: revoke one more vote, so that only the device that is always on has one"
 	}
