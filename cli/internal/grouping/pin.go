@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"os"
+	"runtime"
 	"strconv"
 	"strings"
 	"time"
@@ -27,7 +28,7 @@ func PinCommand(con *console.Console) *cobra.Command {
 	var sealed sealFlags
 
 	cmd := &cobra.Command{
-		Use:   "pin WHAT",
+		Use:   "pin WHAT…",
 		Short: "Let the group keep copies of a file, under its name",
 		Long: `WHAT is a path, a name or an ID. Keep your file until the members have their
 copies. They download it with p2pshare get @GROUP/NAME.
@@ -41,9 +42,9 @@ from here and from each other.
 To keep something longer or in more copies, pin it again. A shorter time or fewer
 copies need --replace.
 
-With - as WHAT, each line of standard input is a WHAT; to pin a program's
-output, save it as a file first. Lines that fail are reported, the others are
-pinned, and the exit code is that of the first error.
+With - as the only WHAT, each line of standard input is a WHAT; to pin a
+program's output, save it as a file first. If one of several fails, the others
+are pinned, and the exit code is that of the first error.
 
 With --sealed, the file and its name are encrypted, so members can't read them.
 Only this device, devices named with --reader and the owner of the recovery
@@ -54,7 +55,7 @@ phrase can open it.`,
   p2pshare pin photos --replicas all --expire 30d
   p2pshare pin taxes --sealed --recovery-file recovery.txt
   find . -name '*.pdf' | p2pshare pin -`,
-		Args: console.ExpectArgs("a WHAT", 1, 1),
+		Args: console.ExpectArgs("a WHAT", 1, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if req.Copies > 0 {
 				req.Wait = true
@@ -75,8 +76,20 @@ phrase can open it.`,
 				return err
 			}
 
+			if runtime.GOOS == "windows" && !req.Literal {
+				args = console.ExpandWildcards(args)
+			}
+			if len(args) > 1 && !req.Literal {
+				if err := checkSeveralToPin(cmd, args); err != nil {
+					return err
+				}
+			}
+
 			if sealed.isGiven() {
-				return pinSealed(con, cmd, req, sealed, args[0])
+				return pinSealed(con, cmd, req, sealed, args)
+			}
+			if len(args) > 1 {
+				return pinSeveral(con, cmd, req, args)
 			}
 			if args[0] == console.FromStdin && !req.Literal {
 				return pinFromStdin(con, cmd, req)

@@ -137,12 +137,15 @@ func chainEqualNames(whats []string) []listLine {
 	lines := make([]listLine, len(whats))
 	last := map[string]chan struct{}{}
 	for i, what := range whats {
-		name := share.Name(filepath.Base(what)).Lookup()
+		name := guessPinName(what)
 		lines[i] = listLine{what: what, after: last[name], done: make(chan struct{})}
 		last[name] = lines[i].done
 	}
 	return lines
 }
+
+// guessPinName returns the lookup form of the name that a WHAT probably gets in the group.
+func guessPinName(what string) string { return share.Name(filepath.Base(what)).Lookup() }
 
 func (l *pinList) pinLine(ctx context.Context, use *connect.Session, line listLine) (*groups.Pinned, error) {
 	defer close(line.done)
@@ -190,7 +193,7 @@ func (l *pinList) reportResult(use *connect.Session, what string, done *groups.P
 		l.countPinned(done)
 		printPinned(l.con, done, l.req.Wait)
 		reportUnreadable(l.con, use, done)
-	case fault.Of(err).Code == fault.NoQuorum || connect.IsDaemonStopped(err):
+	case affectsAllRequests(err):
 		return err
 	default:
 		l.reportFailure(what, fault.Of(err))

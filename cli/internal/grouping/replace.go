@@ -9,7 +9,6 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/groups"
 	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/coord"
@@ -22,8 +21,13 @@ import (
 
 var errNothingChanged = fault.Errorf(fault.Refused, "nothing was changed in the group")
 
+// pinClient sends requests to the peer. It is a connect.Session, or a yieldingClient.
+type pinClient interface {
+	Pin(ctx context.Context, req groups.PinRequest, on func(api.Event)) (*groups.Pinned, error)
+}
+
 // pinOrAsk sends a request. In a terminal, it turns the daemon's objections into questions.
-func pinOrAsk(ctx context.Context, con *console.Console, use *connect.Session, req groups.PinRequest, on func(api.Event)) (*groups.Pinned, error) {
+func pinOrAsk(ctx context.Context, con *console.Console, use pinClient, req groups.PinRequest, on func(api.Event)) (*groups.Pinned, error) {
 	req.Ask = con.IsInteractive()
 	for {
 		done, untold, err := requestPin(ctx, con, use, req, on)
@@ -53,7 +57,7 @@ func pinOrAsk(ctx context.Context, con *console.Console, use *connect.Session, r
 }
 
 // requestPin sends a request once. If it fails, untold has the versions that it has displaced before.
-func requestPin(ctx context.Context, con *console.Console, use *connect.Session, req groups.PinRequest, on func(api.Event)) (_ *groups.Pinned, untold report.RoomMade, _ error) {
+func requestPin(ctx context.Context, con *console.Console, use pinClient, req groups.PinRequest, on func(api.Event)) (_ *groups.Pinned, untold report.RoomMade, _ error) {
 	done, err := use.Pin(ctx, req, func(e api.Event) {
 		if c, ok := e.(*groups.Copied); ok && c.RoomMade != nil && !con.JSON {
 			untold = *c.RoomMade

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -59,62 +60,100 @@ func (f *sealFlags) parseReaders(cmd *cobra.Command, trust share.Trust) (readers
 	return readers, nil
 }
 
-func pinSealed(con *console.Console, cmd *cobra.Command, req groups.PinRequest, f sealFlags, what string) error {
-	s, err := config.Read(con, cmd)
+func pinSealed(con *console.Console, cmd *cobra.Command, req groups.PinRequest, f sealFlags, paths []string) error {
+	settings, err := config.Read(con, cmd)
 	if err != nil {
 		return err
 	}
-	readers, err := f.parseReaders(cmd, share.ReadTrust(s.Home))
+	readers, err := f.parseReaders(cmd, share.ReadTrust(settings.Home))
 	if err != nil {
 		return err
 	}
-	if req.Adopt || req.Literal || what == console.FromStdin {
+	if req.Adopt || req.Literal || slices.Contains(paths, console.FromStdin) {
 		return console.UsageError(cmd, "--sealed needs a path, and can't be combined with --adopt or --literal")
 	}
-	req.Path, err = console.AbsolutePath(what)
-	if err == nil {
-		_, err = os.Stat(req.Path)
+
+	s := &sealer{con: con, req: req, readers: readers, recoveryFile: f.recoveryFile}
+	if len(paths) > 1 {
+		several := newSeveralPins(con, paths, true, s.pinPath)
+		return connect.RunCommand(con, cmd, connect.NeedNetwork, several.pinUnfinished)
 	}
-	if err != nil {
+
+	if _, err := s.makeRequest(paths[0]); err != nil { // a wrong path needs no peer
 		return err
 	}
-	req.What = req.Path
-	req.Sealed = &groups.SealRequest{Readers: readers}
 	return connect.RunCommand(con, cmd, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
-		created := false
-		begun := false
-		if f.recoveryFile != "" {
-			created, err = useOrCreateRecoveryFile(ctx, con, &req, f.recoveryFile)
-			if err != nil {
-				return err
-			}
-		}
-		on := func(e api.Event) {
-			begun = true
-			printPinEvent(con, e)
-			if s, ok := e.(*groups.Sealed); ok {
-				saveOrPrintGroupLink(con, s, f.recoveryFile)
-			}
-		}
-		done, err := pinOrAsk(ctx, con, use, req, on)
-		if err != nil && created && !begun && !errors.Is(err, coord.ErrUnsure) { // the peer has not stored this key
-			return errors.Join(err, os.Remove(f.recoveryFile))
-		}
-		if e := fault.Of(err); e != nil && e.Kind == groups.KindNoOwner {
-			done, err = pinWithNewRecoveryPhrase(ctx, con, use, req, on)
-		}
+		done, err := s.pinPath(ctx, use, paths[0])
 		if err != nil {
 			return err
 		}
+
 		printPinned(con, done, true)
 		reportUnreadable(con, use, done)
 		return nil
 	})
 }
 
+// sealer pins the paths of one command with --sealed.
+type sealer struct {
+	con          *console.Console
+	req          groups.PinRequest // without the path
+	readers      []peer.ID
+	recoveryFile string
+	owner        *sealed.Owner // from the recovery file, which is read only once because it may be standard input
+}
+
+func (s *sealer) makeRequest(path string) (req groups.PinRequest, err error) {
+	req = s.req
+	req.Path, err = console.AbsolutePath(path)
+	if err != nil {
+		return req, err
+	}
+
+	req.What = req.Path
+	req.Sealed = &groups.SealRequest{Readers: s.readers, Owner: s.owner}
+	_, err = os.Stat(req.Path)
+	return req, err
+}
+
+func (s *sealer) pinPath(ctx context.Context, use pinClient, path string) (*groups.Pinned, error) {
+	req, err := s.makeRequest(path)
+	if err != nil {
+		return nil, err
+	}
+
+	created := false
+	if s.recoveryFile != "" && s.owner == nil {
+		created, err = useOrCreateRecoveryFile(ctx, s.con, &req, s.recoveryFile)
+		if err != nil {
+			return nil, err
+		}
+		s.owner = req.Sealed.Owner
+	}
+
+	begun := false
+	on := func(e api.Event) {
+		begun = true
+		printPinEvent(s.con, e)
+		if e, ok := e.(*groups.Sealed); ok {
+			saveOrPrintGroupLink(s.con, e, s.recoveryFile)
+		}
+	}
+
+	done, err := pinOrAsk(ctx, s.con, use, req, on)
+	if err != nil && created && !begun && !errors.Is(err, coord.ErrUnsure) { // the peer has not stored this key
+		s.owner = nil
+		return nil, errors.Join(err, os.Remove(s.recoveryFile))
+	}
+	if e := fault.Of(err); e != nil && e.Kind == groups.KindNoOwner {
+		return pinWithNewRecoveryPhrase(ctx, s.con, use, req, on)
+	}
+	return done, err
+}
+
 // pinWithNewRecoveryPhrase sends the request with a new recovery phrase. It prints the phrase before the daemon stores its
 // key, because nobody could restore files with a phrase that the user has never seen.
-func pinWithNewRecoveryPhrase(ctx context.Context, con *console.Console, use *connect.Session, req groups.PinRequest, on func(api.Event)) (*groups.Pinned, error) {
+func pinWithNewRecoveryPhrase(ctx context.Context, con *console.Console, use pinClient, req groups.PinRequest, on func(api.Event)) (*groups.Pinned, error) {
 	if con.JSON || con.Quiet {
 		return nil, fault.Errorf(fault.Usage, "this device has no recovery phrase for encrypted files yet").
 			WithHint("--recovery-file FILE saves one; it is never part of the output with --json or --quiet")
