@@ -17,7 +17,7 @@ import (
 func UnpinCommand(con *console.Console) *cobra.Command {
 	var req groups.PinRequest
 	cmd := &cobra.Command{
-		Use:   "unpin WHAT",
+		Use:   "unpin WHAT…",
 		Short: "Remove a name, or a file with all its names, from the group",
 		Long: `Members keep their copies for a day, unless another pin needs the space. If the name is
 pinned again by then, it keeps its versions. --now deletes the copies at once, and for
@@ -26,29 +26,19 @@ an admin also all earlier versions.
 NAME#ID from p2pshare pins NAME removes only that version. If it is the current one, the
 one before becomes current. Only an admin can delete an earlier one.
 
+With several arguments, nothing is removed unless all of them exist.
+
 In a terminal, the command asks before it removes another device's name. It prints which
 other members have pinned the same file, because they may rely on these copies.`,
-		Args: console.ExpectArgs("a WHAT", 1, 1),
+		Args: console.ExpectArgs("a WHAT", 1, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			req.What = args[0]
 			return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
-				done, err := unpinOrAsk(ctx, con, use, req)
-				if err != nil {
-					return markUnknownIfDaemonStopped(err, "p2pshare pins")
+				if len(args) > 1 {
+					return unpinSeveral(ctx, con, use, req, args)
 				}
-				if done.IsEarlier && !done.Later {
-					con.PrintResult(done, "deleted  %s  in %s", share.Escape(done.What), share.Escape(done.Group))
-				} else {
-					con.PrintResult(done, "unpinned  %s  in %s%s", share.Escape(done.What), share.Escape(done.Group), con.Detail(" at log index %d", done.Index))
-				}
-				switch {
-				case con.JSON:
-				case done.Current != nil:
-					noteWayBack(con, done, req.Now)
-				default:
-					noteUnpinned(con, done, req.Now)
-				}
-				return nil
+
+				req.What = args[0]
+				return markUnknownIfDaemonStopped(unpinAndPrint(ctx, con, use, req), "p2pshare pins")
 			})
 		},
 	}
@@ -56,6 +46,28 @@ other members have pinned the same file, because they may rely on these copies.`
 	cmd.Flags().BoolVar(&req.Now, "now", false, "delete the copies now, instead of after a day")
 	addGroupFlag(cmd, &req.Group)
 	return cmd
+}
+
+func unpinAndPrint(ctx context.Context, con *console.Console, use *connect.Session, req groups.PinRequest) error {
+	done, err := unpinOrAsk(ctx, con, use, req)
+	if err != nil {
+		return err
+	}
+
+	if done.IsEarlier && !done.Later {
+		con.PrintResult(done, "deleted  %s  in %s", share.Escape(done.What), share.Escape(done.Group))
+	} else {
+		con.PrintResult(done, "unpinned  %s  in %s%s", share.Escape(done.What), share.Escape(done.Group), con.Detail(" at log index %d", done.Index))
+	}
+
+	switch {
+	case con.JSON:
+	case done.Current != nil:
+		noteWayBack(con, done, req.Now)
+	default:
+		noteUnpinned(con, done, req.Now)
+	}
+	return nil
 }
 
 func unpinOrAsk(ctx context.Context, con *console.Console, use *connect.Session, req groups.PinRequest) (*groups.Unpinned, error) {
