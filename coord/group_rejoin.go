@@ -70,10 +70,20 @@ func (g *Group) wipeAndGiveUpVote(ctx context.Context, r raftlog.Rejoin) error {
 	if err := raftlog.Wipe(g.dir, r); err != nil {
 		return err
 	}
-	if err := g.keepAskingToDemote(ctx, r.Committed); err != nil {
+	demoted, err := g.keepAskingToDemote(ctx, r.Committed)
+	if err != nil {
 		if ctx.Err() != nil {
 			return nil
 		}
+		return err
+	}
+
+	err = g.updateGroupFile(func(f *record.File) {
+		if !f.Begin { // otherwise, group.json is already for the next epoch
+			f.Demoted = demoted
+		}
+	})
+	if err != nil {
 		return err
 	}
 	return raftlog.ClearRejoin(g.dir)
@@ -91,7 +101,7 @@ func (g *Group) runQuarantined(ctx context.Context, n *raftnode.Node, reason str
 	tasks.Go(func() error { return n.RunLog(ctx) })
 	tasks.Go(func() error {
 		committed := n.AppliedIndex()
-		if err := g.keepAskingToDemote(ctx, committed); err != nil {
+		if _, err := g.keepAskingToDemote(ctx, committed); err != nil {
 			if ctx.Err() != nil {
 				return nil
 			}
@@ -114,19 +124,19 @@ func (g *Group) runQuarantined(ctx context.Context, n *raftnode.Node, reason str
 }
 
 // keepAskingToDemote asks the voters until the leader has removed this member's vote, or until the member has to stop
-// or restart.
-func (g *Group) keepAskingToDemote(ctx context.Context, committed uint64) error {
+// or restart. It returns a log index at which the member has no vote.
+func (g *Group) keepAskingToDemote(ctx context.Context, committed uint64) (uint64, error) {
 	for {
-		err := g.askVotersToDemote(ctx, committed)
+		demoted, err := g.askVotersToDemote(ctx, committed)
 		if err == nil {
-			return nil
+			return demoted, nil
 		}
 		g.log.Info("no leader has removed this member's vote yet", "err", err)
 		wait, cancel := context.WithTimeout(ctx, rejoinEvery)
 		err = g.awaitRestartOrTask(wait)
 		cancel()
 		if err != nil || ctx.Err() != nil {
-			return errors.Join(err, ctx.Err())
+			return 0, errors.Join(err, ctx.Err())
 		}
 	}
 }
@@ -134,7 +144,7 @@ func (g *Group) keepAskingToDemote(ctx context.Context, committed uint64) error 
 // askVotersToDemote asks the other voters, which forward the request to the leader, to remove this member's vote.
 // Members without a vote are not asked, and redirects are not followed. Otherwise a dishonest member could
 // claim that the vote was removed.
-func (g *Group) askVotersToDemote(ctx context.Context, committed uint64) error {
+func (g *Group) askVotersToDemote(ctx context.Context, committed uint64) (uint64, error) {
 	errs := []error{ErrNoLeader}
 	for _, to := range g.otherMembers() {
 		p := pinset.Peer(to.ID.String())
@@ -146,11 +156,11 @@ func (g *Group) askVotersToDemote(ctx context.Context, committed uint64) error {
 		cancel()
 		err = cmp.Or(err, a.Err())
 		if err == nil && a.Index >= committed {
-			return nil
+			return a.Index, nil
 		}
 		errs = append(errs, err)
 	}
-	return errors.Join(errs...)
+	return 0, errors.Join(errs...)
 }
 
 // keepAskingWhetherRemoved connects to other members while there is no leader, to learn whether this member was

@@ -178,9 +178,10 @@ func (g *Group) awaitClosedLog(ctx context.Context, n *raftnode.Node) {
 
 func (g *Group) openRaft() (*raftnode.Node, error) {
 	parts := g.c.sim
+	f := g.groupFile()
 	return raftnode.Open(raftnode.Config{
 		Group: pinset.Digest(g.id), Dir: g.dir, Log: g.log, Carrier: parts.carrier(g),
-		Bootstrap: g.groupFile().Founding != nil, Joined: g.groupFile().Joined, Votes: g.mayVote, OnMembers: g.leader.Wake,
+		Bootstrap: f.Founding != nil, Joined: f.Joined, AbstainsUntil: max(f.Joined, f.Demoted), Votes: g.mayVote, OnMembers: g.leader.Wake,
 		Raftlog: parts.raftlog, SnapshotThreshold: parts.snapshotThreshold, TrailingLogs: parts.trailingLogs,
 	})
 }

@@ -68,6 +68,10 @@ func (g *Group) watchMembership(ctx context.Context, n *raftnode.Node) error {
 // hasCaughtUpWithJoin reports whether the state includes the command by which this peer became a member. An older one may have
 // other voters, and an earlier membership or removal of this peer. Until then, group.json says who is in the group.
 func (g *Group) hasCaughtUpWithJoin(s *pinset.State) bool {
+	if n, err := g.raftNode(); err == nil {
+		return n.HasJoined(s)
+	}
+
 	_, isFounded := s.Group()
 	return isFounded && s.Index() >= g.groupFile().Joined
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/p2pshare/p2pshare/coord/internal/raftlog"
 	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
 	"github.com/p2pshare/p2pshare/node/testset"
 )
@@ -219,4 +220,59 @@ func TestJoinWaitsForAnElection(t *testing.T) {
 			t.Errorf("join during an election: %v", err)
 		}
 	})
+}
+
+// The log of the group begins with the founder as its only voter. That vote is void for a founder that has forgotten its log.
+func TestFounderDoesNotLeadWhileItReceivesTheOldLog(t *testing.T) {
+	for _, how := range []string{"joins again", "has lost its log"} {
+		synctest.Test(t, func(t *testing.T) {
+			t.Log(how)
+			s := newSimulation(t, 3, rand.New(rand.NewPCG(1, 1)), true)
+			s.keepsWholeLog = true
+			s.restartGracefully(0)
+			g, _, err := s.peers[0].Create(t.Context(), "office", MemberOptions{})
+			s.mustChange(err)
+			s.id = g.ID()
+			for i := range 1000 {
+				s.mustChange(s.peers[0].Client(s.id).SetGrace(t.Context(), time.Duration(i+1)*time.Minute))
+			}
+			for i := 1; i < 3; i++ {
+				s.restartGracefully(i)
+				s.join(i, AsVoter)
+			}
+			s.mustChange(s.peers[0].Client(s.id).Grant(t.Context(), s.peers[1].n.ID(), RoleAdmin))
+			s.expectVoters(0, 0, 1, 2)
+
+			if how == "joins again" {
+				s.mustChange(s.peers[0].Client(s.id).Leave(t.Context()))
+				token, err := s.peers[1].Client(s.id).Invite(t.Context(), AsVoter, time.Hour)
+				s.mustChange(err)
+				s.net.setDelay(s.peers[0].n.ID(), time.Second)
+				_, err = s.peers[0].Join(t.Context(), token, "", MemberOptions{})
+				s.mustChange(err)
+			} else {
+				s.crash(0)
+				s.mustChange(raftlog.Wipe(g.dir, raftlog.Rejoin{Reason: "damaged"}))
+				s.net.setDelay(s.peers[0].n.ID(), time.Second)
+				s.restart(0)
+			}
+
+			s.eventually("the log says that only the founder votes", func() bool {
+				n, err := s.groupOf(0).raftNode()
+				return err == nil && n.HasVote(s.peers[0].selfPeer()) && !n.HasOtherVoters()
+			})
+			s.cutOff(0, lossy)
+			for _, when := range []string{"without a leader", "after a restart"} {
+				time.Sleep(time.Minute)
+				if n, err := s.groupOf(0).raftNode(); err != nil || n.Leader() != "" {
+					t.Fatalf("%s, the founder leads a group of its own, or has stopped: %v", when, err)
+				}
+				s.restartGracefully(0)
+			}
+
+			s.net.setDelay(s.peers[0].n.ID(), 0)
+			s.cutOff(0, whole)
+			s.expectVoters(0, 0, 1, 2)
+		})
+	}
 }

@@ -320,7 +320,15 @@ func (c *Coord) isReplicaUnwanted(id content.ID) bool {
 			return false
 		}
 	}
-	return !c.isWantedByOtherGroup(nil, id)
+	return !c.isWantedByOtherGroup(nil, id) && !slices.ContainsFunc(c.Groups(), func(g *Group) bool { return g.hasPinned(id) })
+}
+
+// hasPinned is also true for a replica that a member has brought along, and has not yet reported.
+func (g *Group) hasPinned(id content.ID) (isPinned bool) {
+	if n, err := g.activeNode(); err == nil {
+		n.FSM.View(func(s *pinset.State) { _, isPinned = s.Pin(id) })
+	}
+	return isPinned
 }
 
 // mayWantReplica reports whether this peer must keep the replica for now, because the group may still need it or

@@ -37,7 +37,12 @@ func (n *Node) watchLeader(ctx context.Context) {
 
 // checkLeaderNow makes Raft check whether its leader is silent. Raft does that whenever the timeout is shortened.
 func (n *Node) checkLeaderNow() {
+	if n.Abstains() {
+		return
+	}
+
 	c := n.Raft.ReloadableConfig()
+	c.ElectionTimeout = electionTimeout
 	for _, c.HeartbeatTimeout = range []time.Duration{leaseTimeout, electionTimeout} {
 		if err := n.Raft.ReloadConfig(c); err != nil {
 			panic(fmt.Sprintf("Raft refuses our heartbeat timeout of %v: %v", c.HeartbeatTimeout, err))

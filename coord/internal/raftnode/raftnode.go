@@ -71,6 +71,8 @@ type Config struct {
 	Bootstrap bool
 	// Joined is the log index at which this member has joined the group; 0: unknown.
 	Joined uint64
+	// AbstainsUntil is the log index up to which this member has no vote, whatever the log says: see abstain.go.
+	AbstainsUntil uint64
 	// Votes reports whether a member is a voter: see learnerCarrier.
 	Votes func(pinset.Peer) bool
 	// OnMembers is called without locks when the members may have changed.
@@ -108,6 +110,8 @@ type Node struct {
 	// compared is the term of a leader that is known to have all committed changes of this member; 0: there is
 	// none. Only in this term may a leader's snapshot replace these changes; see comparedSnapshots.
 	compared atomic.Uint64
+
+	beganAbstaining bool // see Abstains
 
 	proposals proposals
 
@@ -187,18 +191,22 @@ func (n *Node) startRaft(snapshots *raftlog.Snapshots) error {
 	if err := raiseStaleTerm(n.Log, snapshots); err != nil {
 		return err
 	}
+	if err := n.abstainIfBehind(config, snapshots); err != nil {
+		return err
+	}
 	if err := n.bootstrapIfNew(n.config, config, snapshots); err != nil {
 		return err
 	}
 
 	transport := learnerCarrier{n.acks, n.config.Votes}
-	n.Raft, err = raft.NewRaft(config, n.FSM, recent, stableStore{n.Log}, comparedSnapshots{snapshots, n}, transport)
+	n.Raft, err = raft.NewRaft(config, n.FSM, recent, abstainingStore{stableStore{n.Log}, n}, comparedSnapshots{snapshots, n}, transport)
 	if err != nil {
 		return err
 	}
 	own.raft.Store(n.Raft)
 	n.Raft.RegisterObserver(n.acks.roleObserver())
 	n.Raft.RegisterObserver(n.reign.newObserver())
+	n.Raft.RegisterObserver(n.newCandidacyObserver())
 
 	return n.FSM.CatchUp(n.Log, n.Log.Committed())
 }

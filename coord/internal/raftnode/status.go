@@ -30,15 +30,19 @@ func (n *Node) CaughtUp() bool {
 		return true
 	}
 	last := n.CommitIndex()
-	if last == 0 || n.FSM.View(nil) < max(n.lastCommandIndex(last), n.config.Joined) { // the commit index is 0 until a leader sends it
+	if last == 0 || n.Abstains() || n.FSM.View(nil) < max(n.lastCommandIndex(last), n.config.Joined) { // the commit index is 0 until a leader sends it
 		return false
 	}
 	n.caughtUp.Store(true)
 	return true
 }
 
-// HasJoined reports whether a state includes this member's joining: see Config.Joined.
-func (n *Node) HasJoined(s *pinset.State) bool { return s.Index() >= n.config.Joined }
+// HasJoined reports whether a state includes this member's joining. An older one may have other voters, and an earlier
+// membership or removal of this peer. So may the states of a member that receives its lost log again.
+func (n *Node) HasJoined(s *pinset.State) bool {
+	_, isFounded := s.Group()
+	return isFounded && s.Index() >= n.config.Joined && !n.Abstains()
+}
 
 // IsBeingReplaced reports whether this member leads although its disk hangs, so that the other voters elect a new leader.
 func (n *Node) IsBeingReplaced() bool { return n.Log.Hangs() && n.Leads() && n.HasOtherVoters() }
@@ -84,6 +88,10 @@ func (n *Node) LastEntry() (term, index uint64) {
 
 // Leader returns the leader that this member knows, or "".
 func (n *Node) Leader() peer.ID {
+	if time.Since(n.Raft.LastContact()) > electionTimeout && n.Abstains() { // Raft forgets a leader only when it would stand
+		return ""
+	}
+
 	_, id := n.Raft.LeaderWithID()
 	p, _ := peer.Decode(string(id)) // an invalid ID results in ""
 	return p

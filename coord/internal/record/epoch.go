@@ -254,6 +254,7 @@ func (f *File) AddEpoch(e node.Envelope, r Epoch) {
 	f.Voters = nil
 	f.MayVote = nil
 	f.Joined = 0 // Joined is a log index, and the log of the new epoch may be shorter
+	f.Demoted = 0
 	for _, m := range r.Members {
 		if m.Vote == pinset.Voter {
 			f.Voters = append(f.Voters, m.Peer)

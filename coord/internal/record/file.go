@@ -86,6 +86,8 @@ type File struct {
 	// Joined is the log index at which this peer joined; 0: it has not joined in this epoch, or with a release up to 0.5.0.
 	// Whatever the log says about this peer before that index is from an earlier membership.
 	Joined uint64 `json:"joined,omitempty"`
+	// Demoted is the log index at which this member gave up its vote, because it had lost its log; 0: never in this epoch.
+	Demoted uint64 `json:"demoted,omitempty"`
 }
 
 type KnownMember struct {
