@@ -91,6 +91,7 @@ type Group struct {
 	removalClaim *record.Removal // guarded by mu: another member's claim that this one was removed
 	// confirmedVoter is a voter according to another voter, but not yet in this member's own state.
 	confirmedVoter pinset.Peer // guarded by mu
+	confirmedAt    uint64      // guarded by mu: the index of the state at that time
 	damage         error       // guarded by mu: why the member has stopped; see Err
 	// leaderlessAt is when members of the previous epoch last reported that they have no leader: see
 	// mayRevealNewEpoch.

@@ -3,9 +3,7 @@ package coord
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
@@ -340,86 +338,3 @@ func (g *Group) findUnresponsiveMembers(n *raftnode.Node) (list []peer.ID) {
 	}
 	return list
 }
-
-// mayVote reports whether a peer is a voter or will become one. Other peers must not send Raft messages,
-// because Raft trusts every message about elections, the log and the term. Future voters are included,
-// because this member may not know yet that they have a vote.
-func (g *Group) mayVote(p pinset.Peer) bool {
-	if n, err := g.raftNode(); err == nil {
-		if n.HasVote(p) {
-			return true // a removed member can still lead while it is in Raft's configuration
-		}
-		isCurrent := false
-		votes := false
-		n.FSM.View(func(s *pinset.State) {
-			isCurrent = g.hasCaughtUpWithJoin(s)
-			x, member := s.Member(p)
-			votes = member && isOrWillBeVoter(x)
-		})
-		if g.isConfirmedVoter(p) {
-			return true
-		}
-		if isCurrent {
-			return votes
-		}
-	}
-	f := g.groupFile()
-	return slices.Contains(f.Voters, p) || slices.Contains(f.MayVote, p)
-}
-
-func (g *Group) isConfirmedVoter(p pinset.Peer) bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.confirmedVoter == p
-}
-
-const inquireEvery = time.Second
-
-// askAboutUnknownVoters asks the members about peers that opened a Raft stream, but are not voters as far as
-// this member knows. One of these peers may have joined and become the leader while this member was offline. If this
-// member refused the leader, it would never receive new log entries.
-func (g *Group) askAboutUnknownVoters(ctx context.Context) error {
-	for {
-		select {
-		case p := <-g.unknownVoters:
-			if name := pinset.Peer(p.String()); g.othersConfirmVoter(ctx, name) {
-				g.log.Info("a voter is unknown to this member", "peer", p)
-				g.mu.Lock()
-				g.confirmedVoter = name
-				g.mu.Unlock()
-			}
-		case <-ctx.Done():
-			return nil
-		}
-		if chans.Await(ctx, time.After(inquireEvery)) != nil {
-			return nil
-		}
-	}
-}
-
-// othersConfirmVoter believes one voter or admin. All of those may have been replaced, so it also believes most of the other members.
-func (g *Group) othersConfirmVoter(ctx context.Context, p pinset.Peer) bool {
-	others := slices.DeleteFunc(g.otherMembers(), func(m peer.AddrInfo) bool { return pinset.Peer(m.ID.String()) == p })
-	admins := g.groupFile().Admins
-
-	ctx, cancel := context.WithTimeout(ctx, wire.StatusPollWait)
-	defer cancel()
-	var confirmed atomic.Int64
-	var isBelieved atomic.Bool
-	forEachConcurrently(others, wire.PollsMax, func(m peer.AddrInfo) {
-		name := pinset.Peer(m.ID.String())
-		a, err := g.askMember(ctx, name, wire.Request{Op: wire.OpStatus})
-		if err != nil || a.Status == nil || !slices.Contains(a.Status.Voters, p) {
-			return
-		}
-
-		isMajority := confirmed.Add(1) > int64(max(1, len(others)/2))
-		if isMajority || g.mayVote(name) || slices.Contains(admins, name) {
-			isBelieved.Store(true)
-			cancel()
-		}
-	})
-	return isBelieved.Load()
-}
-
-func isOrWillBeVoter(m pinset.Member) bool { return m.MayVote || m.Vote == pinset.Voter }

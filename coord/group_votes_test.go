@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/p2pshare/p2pshare/coord/internal/record"
 )
 
 // expectVoters waits until a peer sees exactly these voters, and checks that they stay.
@@ -293,4 +295,72 @@ func TestSleeperFollowsAVoterThatHasReplacedTheOnlyOne(t *testing.T) {
 			w.expectVoters(sleeper, newNAS)
 		})
 	}
+}
+
+// The sleeper and the successor are a majority, although the sleeper has never heard of the successor's vote.
+func TestSleeperElectsASuccessor(t *testing.T) {
+	for _, joins := range []string{"before the sleep", "during the sleep", "again during the sleep"} {
+		synctest.Test(t, func(t *testing.T) {
+			t.Log(joins)
+			const founder, leaver, sleeper, successor = 0, 1, 2, 3
+			w := newWorld(t, 4)
+			id := w.createGroup(3)[0].ID()
+			if joins != "during the sleep" {
+				w.join(successor, AsVoter)
+			}
+			if joins == "again during the sleep" {
+				w.mustChange(w.peers[successor].Client(id).Leave(t.Context()))
+			}
+			time.Sleep(5 * time.Second)
+			w.peers[sleeper].crash(t)
+
+			if joins != "before the sleep" {
+				w.join(successor, AsVoter)
+			}
+			time.Sleep(5 * time.Second)
+			w.mustChange(w.peers[leaver].Client(id).Leave(t.Context()))
+			w.expectVoters(successor, founder, sleeper, successor)
+			w.peers[leaver].crash(t)
+			w.peers[founder].crash(t)
+
+			w.peers[sleeper].start(t)
+			w.expectVoters(sleeper, founder, sleeper, successor)
+			w.pin(successor, id, "later")
+		})
+	}
+}
+
+func TestIntroductionIsChecked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const founder, member, guest = 0, 1, 2
+		w := newWorld(t, 3)
+		id := w.createGroup(1)[0].ID()
+		w.join(member, AsStorage)
+		shows := w.join(guest, AsStorage)
+		self := w.peers[guest].selfPeer()
+		valid := record.Introduction{Group: id, Epoch: 1, Voter: self, Index: 1000}
+
+		for _, c := range []struct {
+			name   string
+			signer int
+			change func(*record.Introduction)
+			counts bool
+		}{
+			{"valid", founder, func(*record.Introduction) {}, true},
+			{"signed by itself", guest, func(*record.Introduction) {}, false},
+			{"older than the state", founder, func(i *record.Introduction) { i.Index = 2 }, false},
+			{"of another peer", founder, func(i *record.Introduction) { i.Voter = w.peers[member].selfPeer() }, false},
+			{"of another epoch", founder, func(i *record.Introduction) { i.Epoch = 2 }, false},
+			{"of another group", founder, func(i *record.Introduction) { i.Group[0]++ }, false},
+		} {
+			i := valid
+			c.change(&i)
+			e, err := record.SealIntroduction(w.peers[c.signer].n.Key(), i)
+			w.mustChange(err)
+			w.mustChange(shows.updateGroupFile(func(f *record.File) { f.Introduction = &e }))
+			if got := w.groupOf(founder).showsIntroduction(t.Context(), self); got != c.counts {
+				t.Errorf("an introduction that is %s counts: %v", c.name, got)
+			}
+		}
+	})
 }

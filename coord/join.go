@@ -243,7 +243,7 @@ func groupFileForNewMember(t Token, a wire.Answer) (record.File, error) {
 	if t.Epoch != uint64(len(a.Epochs))+1 {
 		return record.File{}, fmt.Errorf("join group %s: the invitation is of epoch %d, and the member's answer has %d", t.Group.Short(), t.Epoch, len(a.Epochs)+1)
 	}
-	f := record.File{ID: t.Group, Record: *a.Record, Epoch: t.Epoch, Epochs: a.Epochs, Joined: a.Index}
+	f := record.File{ID: t.Group, Record: *a.Record, Epoch: t.Epoch, Epochs: a.Epochs, Joined: a.Index, Introduction: a.Introduction}
 	for _, m := range a.Members {
 		f.Members = append(f.Members, record.KnownMember{Peer: m.Peer, Addrs: m.Addrs})
 		if m.MayVote || m.Vote == Voter {

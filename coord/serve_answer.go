@@ -238,6 +238,7 @@ func (g server) executeWrite(ctx context.Context, n *raftnode.Node, origin reque
 		f := g.groupFile()
 		a.Record = &f.Record
 		a.Epochs = f.Epochs
+		a.Introduction = g.introduce(origin.peer, a.Index)
 		n.FSM.View(func(s *pinset.State) {
 			answer.AddJoinMembers(&a, s, origin.peer)
 		})
@@ -366,5 +367,5 @@ func (g server) answerStatus(n *raftnode.Node, origin requestOrigin) (wire.Answe
 	if err != nil {
 		return wire.Answer{}, err
 	}
-	return wire.Answer{Status: st, Index: st.Applied, Stale: !n.Leads(), Age: n.Age().Milliseconds()}, nil
+	return wire.Answer{Status: st, Index: st.Applied, Stale: !n.Leads(), Age: n.Age().Milliseconds(), Introduction: g.groupFile().Introduction}, nil
 }

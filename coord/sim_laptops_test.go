@@ -52,7 +52,6 @@ type laptop struct {
 	isAsleep bool
 	isDead   bool // it does not wake up before it is removed
 	hasRoom  bool
-	knows    []int // the other members when it fell asleep
 }
 
 type officePin struct {
@@ -167,10 +166,6 @@ func (o *office) clientOf(i int) *Client { return o.peers[i].Client(o.id) }
 
 // sleep stops a laptop in one of three ways: the others notice at once, or they don't, or its daemon says goodbye.
 func (o *office) sleep(i int) {
-	if !o.laptops[i].isAsleep {
-		o.laptops[i].knows = slices.DeleteFunc(o.list(isMember), func(j int) bool { return j == i })
-	}
-
 	p := o.peers[i]
 	if !o.laptops[i].isAsleep && o.random.IntN(3) == 0 {
 		o.must("stop", p.stop())
@@ -262,9 +257,6 @@ func (o *office) takeOutMember() {
 		i = by
 	}
 	cl, id := o.clientOf(by), o.peers[i].n.ID()
-	if how != "revoke" && o.isLastAcquaintance(i) {
-		return
-	}
 
 	plan, _, _, err := cl.Plan(o.t.Context(), Proposal{Peer: o.peers[i].selfPeer(), Vote: how == "revoke"})
 	o.must("plan", err)
@@ -289,15 +281,6 @@ func (o *office) takeOutMember() {
 		o.laptops[i].isDead = false
 	}
 	o.checkPlanComesTrue(plan)
-}
-
-// isLastAcquaintance reports whether a sleeper knows no member but this one. Without it, nobody could vouch for a new voter, and
-// the sleeper would have to join again.
-func (o *office) isLastAcquaintance(i int) bool {
-	return slices.ContainsFunc(o.laptops, func(l laptop) bool {
-		knowsAnother := slices.ContainsFunc(l.knows, func(j int) bool { return j != i && o.laptops[j].isMember })
-		return l.isMember && l.isAsleep && slices.Contains(l.knows, i) && !knowsAnother
-	})
 }
 
 // joinAgain lets a former member join over a slow line, after many changes. It may restart while it catches up.

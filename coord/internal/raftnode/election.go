@@ -86,3 +86,30 @@ func (r *reign) newObserver() *raft.Observer {
 		return false
 	})
 }
+
+// candidateCarrier gets the vote of a member that has slept through this member's promotion. Raft v1.8.0 refuses a candidate that
+// has no vote in its own configuration, although only a leader could update that, so the two would wait for each other.
+//
+// After a refusal, the request is therefore repeated with the receiver's own ID in the field that Raft checks. The vote is still
+// stored for the candidate's address, and the streams admit only peers that may vote.
+type candidateCarrier struct{ learnerCarrier }
+
+func (t candidateCarrier) RequestPreVote(id raft.ServerID, to raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	if err := t.learnerCarrier.RequestPreVote(id, to, args, resp); err != nil || resp.Granted {
+		return err
+	}
+
+	again := *args
+	again.ID = []byte(id)
+	return t.learnerCarrier.RequestPreVote(id, to, &again, resp)
+}
+
+func (t candidateCarrier) RequestVote(id raft.ServerID, to raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	if err := t.learnerCarrier.RequestVote(id, to, args, resp); err != nil || resp.Granted {
+		return err
+	}
+
+	again := *args
+	again.ID = []byte(id)
+	return t.learnerCarrier.RequestVote(id, to, &again, resp)
+}

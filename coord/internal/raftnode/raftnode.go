@@ -12,9 +12,9 @@
 //	n.FSM.View(func(s *pinset.State) { … })
 //	n.Close(true)
 //
-// Begin reading with Open. hashicorp/raft v1.8.0 guarantees less than Raft's dissertation in two cases, which
-// are corrected here: how a leader checks that it still leads (acks.go), and which entries it reports as
-// committed (capCommitIndex). log.go lets a leader send entries while its own disk still writes them.
+// Begin reading with Open. hashicorp/raft v1.8.0 guarantees less than Raft's dissertation in three cases, which
+// are corrected here: how a leader checks that it still leads (acks.go), which entries it reports as
+// committed (capCommitIndex), and for whom a member votes (candidateCarrier). log.go lets a leader send entries while its own disk still writes them.
 // pace.go lets a member catch up over a slow connection.
 package raftnode
 
@@ -198,7 +198,7 @@ func (n *Node) startRaft(snapshots *raftlog.Snapshots) error {
 		return err
 	}
 
-	transport := learnerCarrier{n.acks, n.config.Votes}
+	transport := candidateCarrier{learnerCarrier{n.acks, n.config.Votes}}
 	n.Raft, err = raft.NewRaft(config, n.FSM, recent, abstainingStore{stableStore{n.Log}, n}, comparedSnapshots{snapshots, n}, transport)
 	if err != nil {
 		return err

@@ -88,6 +88,8 @@ type File struct {
 	Joined uint64 `json:"joined,omitempty"`
 	// Demoted is the log index at which this member gave up its vote, because it had lost its log; 0: never in this epoch.
 	Demoted uint64 `json:"demoted,omitempty"`
+	// Introduction is the signed Introduction of this member, if it has joined as one that may vote.
+	Introduction *node.Envelope `json:"introduction,omitempty"`
 }
 
 type KnownMember struct {

@@ -261,6 +261,9 @@ type Answer struct {
 
 	Record *node.Envelope      `json:"record,omitempty"` // for joins: the founding record
 	Epochs []record.KnownEpoch `json:"epochs,omitempty"` // for joins: the records of later epochs
+	// Introduction is a signed record.Introduction: for joins that of the new member, for "status" that of the one who answers.
+	// Members up to 0.5.0 do not set it.
+	Introduction *node.Envelope `json:"introduction,omitempty"`
 
 	More bool `json:"more,omitempty"` // the list continues
 }
