@@ -185,6 +185,9 @@ func (cl *Client) Leave(ctx context.Context) error {
 	if e, refused := errors.AsType[*RefusedError](err); refused && e.Why == RefusedRemoved && e.Index > g.groupFile().Joined {
 		return g.awaitOrRecordOwnRemoval(ctx, record.Removal{By: e.By, Index: e.Index}) // the answer to an earlier attempt was lost
 	}
+	if err != nil && g.groupFile().WhyInactive() == nil && g.haveAllVotersGone(ctx) {
+		return g.leaveEndedGroup(ctx)
+	}
 	if err != nil {
 		return err
 	}

@@ -2,9 +2,12 @@ package coord
 
 import (
 	"context"
+	"errors"
+	"slices"
 
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/record"
+	"github.com/p2pshare/p2pshare/coord/internal/wire"
 )
 
 // The last member has nobody to agree with, so it ends the group without a command in the log.
@@ -44,4 +47,25 @@ func (c *Coord) endGroup(ctx context.Context, id GroupID) (hasEnded bool, _ erro
 		return false, err
 	}
 	return true, c.Forget(ctx, id)
+}
+
+// haveAllVotersGone reports whether each other voter that this member knows says that it is not in the group. This member has then
+// missed the end of the group, and nobody will tell it of its removal.
+func (g *Group) haveAllVotersGone(ctx context.Context) bool {
+	voters := slices.DeleteFunc(slices.Clone(g.groupFile().Voters), func(p pinset.Peer) bool { return p == g.c.selfPeer() })
+
+	ctx, cancel := context.WithTimeout(ctx, wire.PollWait)
+	defer cancel()
+	mayBeInGroup := func(p pinset.Peer) bool {
+		_, err := g.askMember(ctx, p, wire.Request{Op: wire.OpStatus})
+		refused, is := errors.AsType[*RefusedError](err)
+		return !is || refused.Why != RefusedGroup
+	}
+	return len(voters) > 0 && !slices.ContainsFunc(voters, mayBeInGroup)
+}
+
+func (g *Group) leaveEndedGroup(ctx context.Context) error {
+	return g.runWithMemberStopped(ctx, func(context.Context) error {
+		return g.updateGroupFile(func(f *record.File) { f.Removed = &record.Removal{By: g.c.selfPeer()} })
+	})
 }

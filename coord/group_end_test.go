@@ -34,3 +34,29 @@ func TestLastMemberEndsTheGroup(t *testing.T) {
 		}
 	})
 }
+
+func TestMemberThatHasMissedTheEndCanLeave(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 2)
+		id := w.createGroup(1)[0].ID()
+		w.join(1, AsStorage)
+		w.pinAt(0, id, "film", 2)
+		time.Sleep(time.Second)
+		w.peers[1].crash(t)
+		w.mustChange(w.peers[0].Client(id).Remove(t.Context(), w.peers[1].n.ID()))
+		w.mustChange(w.peers[0].Client(id).Leave(t.Context()))
+
+		w.isolate(0, true)
+		w.peers[1].start(t)
+		if err := w.peers[1].Client(id).Leave(t.Context()); !Unavailable(err) {
+			t.Fatalf("Leave while the voter is off = %v, want no quorum", err)
+		}
+
+		w.isolate(0, false)
+		time.Sleep(time.Minute)
+		w.mustChange(w.peers[1].Client(id).Leave(t.Context()))
+		if leftovers, err := w.peers[1].Leftovers(t.Context()); err != nil || len(leftovers) != 1 {
+			t.Errorf("Leftovers = %v, %v, want the copy", leftovers, err)
+		}
+	})
+}

@@ -205,6 +205,7 @@ func (c *Coord) JoinWithNotes(ctx context.Context, t Token, name string, o Membe
 	}
 	f.Name = name
 	f.Adopt = o.Adopt
+	f.Capacity = j.options.Capacity // the copies that this peer has kept count before it has the group's state
 	if err := c.deleteGroupData(ctx, f.ID); err != nil && !errors.Is(err, ErrNoGroup) {
 		return nil, err
 	}

@@ -139,8 +139,8 @@ func (v View) without(p pinset.Peer) View {
 func (plan *draftPlan) planVoters(rest View, lost report.Member, isRevoked bool) {
 	plan.After = countVotersAndOnline(rest.Members, rest.Up)
 	if lost.Vote == pinset.Voter {
-		plan.NewLeader = lost.Peer == rest.Leader
 		plan.planSuccessors(rest)
+		plan.NewLeader = lost.Peer == rest.Leader && plan.After.Voters > 0
 	}
 
 	spare, found := rest.findSpareVoter()

@@ -51,7 +51,7 @@ func TestPlanWarnsOfRisks(t *testing.T) {
 		{"a live voter beside a dead one, whose vote another gets", "VvVW", "ab", Proposal{Peer: "c"}, report.Quorum{Voters: 3, Up: 2}, 0, false, "", "voter b is down now"},
 		{"one of two", "VV", "ac", Proposal{Peer: "b"}, report.Quorum{Voters: 1, Up: 1}, 0, false, "", "fewer than 3"},
 		{"the last member", "V", "a", Proposal{Peer: "a"}, report.Quorum{}, 0, false, "", ""},
-		{"the only one", "VL", "bc", Proposal{Peer: "a"}, report.Quorum{Voters: 0, Up: 0}, 0, true, "no voter would be left", ""},
+		{"the only one", "VL", "bc", Proposal{Peer: "a"}, report.Quorum{Voters: 0, Up: 0}, 0, false, "no voter would be left", ""},
 		{"the leader", "VVVVV", "bcd", Proposal{Peer: "a"}, report.Quorum{Voters: 3, Up: 3}, 1, true, "", ""},
 		{"a learner", "VVVL", "ab", Proposal{Peer: "d"}, report.Quorum{Voters: 3, Up: 3}, 1, false, "", ""},
 		{"no member", "VVV", "ab", Proposal{Peer: "x"}, report.Quorum{Voters: 3, Up: 3}, 1, false, "", "not a member"},

@@ -48,11 +48,11 @@ func (c Change) CheckPlan() error {
 		return nil
 	}
 	refusal := fault.Errorf(fault.Refused, "%s", fault.OneLine(c.Plan.Unsafe))
-	takesLastVote := c.Op == "revoke" && c.Plan.Before.Voters > 0 && c.Plan.After.Voters == 0
+	takesLastVote := c.Plan.Before.Voters > 0 && c.Plan.After.Voters == 0
 	switch {
 	case c.Plan.EndsGroup:
 		return refusal.WithHint("get the files that you need first: p2pshare pins lists them; --force ends the group anyway (the copies stay on this disk, and p2pshare gc lists them)")
-	case c.Plan.LeavesNoAdmin: // the group refuses this change and the next one even with --force
+	case c.Plan.LeavesNoAdmin: // the group refuses this change even with --force
 		return refusal.WithHint("first add another admin: p2pshare group grant DEVICE admin")
 	case takesLastVote:
 		return refusal.WithHint("first let a member that is online vote: p2pshare group grant DEVICE voter")
