@@ -45,6 +45,10 @@ type Synced struct {
 	Paused      bool      `json:"paused,omitempty"`      // the user has paused the folder, so its state is waiting
 	PausedUntil time.Time `json:"paused_until,omitzero"` // when the pause ends; left out: when the user ends it
 
+	// no other device, online or not, has confirmed that it has all changes of this one; the folder is then not up to date, even in the
+	// state current. It is known only while the folder syncs.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
+
 	// number of changes on this device that can't be sent yet; problems has the causes
 	Held int64 `json:"held,omitempty"`
 	// number of files in .p2pshare-old that may be nowhere else, and so stay until the user moves or deletes them
@@ -93,6 +97,10 @@ type Synced struct {
 	ProblemCount int64     `json:"problem_count,omitempty"` // number of all such files
 }
 
+// IsUpToDate reports whether this device has nothing left to do, and another one has its changes. A folder without another device
+// needs no confirmation.
+func (s Synced) IsUpToDate() bool { return s.State == FollowCurrent && !s.Unconfirmed }
+
 // UnaskedLoss is a loss of most files of a synced folder that has needed no question, because the user has accepted one before.
 type UnaskedLoss struct {
 	Files int64 `json:"files"` // number of files that were deleted, emptied or replaced by older ones
@@ -125,6 +133,9 @@ type SyncedDevice struct {
 
 	Waits bool `json:"waits,omitempty"` // it is online, and has changes that it can't send yet
 	Asks  bool `json:"asks,omitempty"`  // it is online, and its user has to answer a question
+
+	Lacks bool  `json:"lacks,omitempty"` // it is offline, and this device has changes beyond those that it has last confirmed
+	Links int64 `json:"links,omitempty"` // number of symbolic links in its folder that are not synced, as it has last said
 
 	// only after settling: it was online, but has not confirmed a scan of its folder, so its newest changes may be missing
 	Unchecked bool `json:"unchecked,omitempty"`

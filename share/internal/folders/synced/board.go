@@ -30,10 +30,12 @@ type board struct {
 	ignorable map[string]bool     // local paths whose notifications are no changes of the user
 	hidden    map[names.Path]bool // see hideExcluded; the map never changes
 	settled   bool                // the last update has read the disk, and has tried all that the index wants
+	uncounted bool                // it has settled before its end, so status.Missing may be too low
 	working   bool                // an update runs, or files are read or downloaded; not only a deletion waits
 	reads     bool                // files are read beside the loop, so this device does not know yet what it has
 	lostAt    int64               // the time of the newest version that was given up
 	unasked   unaskedLoss
+	links     linkCount
 }
 
 // noteStart is called when the loop begins, with the tree that gets its notifications.
@@ -84,6 +86,7 @@ type outcome struct {
 	problems                *report.Problems
 	scanEvery               time.Duration
 	settled, working, reads bool
+	links                   linkCount
 }
 
 // showOutcome shows the result of an update to the user and to the other devices. The caller holds mu.
@@ -96,8 +99,10 @@ func (b *board) showOutcome(o outcome) {
 	b.status.ProblemCount = o.problems.Count
 	b.status.ScanEvery = int64(o.scanEvery / time.Second)
 	b.settled = o.settled
+	b.uncounted = false
 	b.working = o.working
 	b.reads = o.reads
+	b.links = o.links
 	b.announceProgress()
 }
 
@@ -118,7 +123,10 @@ func (b *board) showNowhere(files, size int64) {
 
 // settle records, before the end of an update, that it has tried all that the index wants.
 func (b *board) settle() {
-	b.store.withLock(func() { b.settled = true })
+	b.store.mu.Lock()
+	defer b.store.mu.Unlock()
+	b.uncounted = b.uncounted || !b.settled
+	b.settled = true
 }
 
 // unsettle records that the index has changed. The caller holds mu.
@@ -181,12 +189,14 @@ type progress struct {
 	partial     bool
 	early       bool // its index is; see early.go
 	files, away int64
+	links       linkCount
 }
 
 // measureProgress returns the present progress. The caller holds mu.
 func (b *board) measureProgress() progress {
-	now := progress{missing: b.status.Missing, behind: !b.settled || b.status.Missing > 0,
+	now := progress{missing: b.status.Missing, behind: !b.settled || b.uncounted || b.status.Missing > 0,
 		waits: b.status.Held > 0, asks: b.status.State == report.FollowAsking}
+	now.links = b.links
 	now.early = b.store.record.Reading || b.store.record.EarlyStamp != index.Stamp{}
 	if b.store.state != nil {
 		now.partial = b.store.state.HasChoices()
@@ -217,7 +227,11 @@ func (b *board) announceChanges() { b.store.withLock(b.announceProgress) }
 func (b *board) tellProgress() messages.Summary {
 	behind := b.measureProgress().behind
 	b.announced.behind = b.announced.behind || behind
-	return messages.Summary{Behind: behind, Waits: b.announced.waits, Asks: b.announced.asks}
+	answer := messages.Summary{Behind: behind, Waits: b.announced.waits, Asks: b.announced.asks}
+	if b.links.isKnown {
+		answer.Links = new(b.links.count)
+	}
+	return answer
 }
 
 // listLost shows the files whose newest version was given up.

@@ -26,6 +26,7 @@
 //	record.go                the half of the store that keeps the record of a folder
 //	syncer.go, join.go       the list of folders; how a device begins and joins
 //	early.go                 how a device downloads while the first one still reads its files
+//	confirmed.go             which changes the other devices have, also while they are offline
 //	leave.go                 how a device stops syncing a folder
 //	moved.go, damage.go      how a folder continues at another path, or after a damage of its stored data
 //	pause.go, settle.go      pauses a folder; syncs it once, with the steps in settle_here.go

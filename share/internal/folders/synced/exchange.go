@@ -30,12 +30,15 @@ type exchange struct {
 	inbox   []delivery
 	heard   bool // a device has answered since the state was loaded
 	retry   bool // a device may have content now that was missing
+
+	hasUnsavedContacts bool // see storeUnsavedContacts
 }
 
 // device is another member of the folder. Its fields are guarded by store.mu.
 type device struct {
 	state.Contact
-	appeared chans.Bell // rings when the device was heard from, so that a dial may succeed now
+	appeared  chans.Bell   // rings when the device was heard from, so that a dial may succeed now
+	confirmed confirmation // newer than the sets in Contact, which are only for the record
 
 	online  bool
 	tried   bool  // a dial has ended since this peer was started, and not only because one side was busy
@@ -117,6 +120,7 @@ func (x *exchange) takeNews() (inbox []delivery, retry bool) {
 
 // saveDevices stores the record with what is known about the devices. The caller holds mu.
 func (x *exchange) saveDevices() error {
+	x.hasUnsavedContacts = false
 	x.store.noteContacts(x.devices)
 	return x.store.saveRecord()
 }

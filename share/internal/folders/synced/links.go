@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/problems"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -42,4 +43,29 @@ func (s *scan) storeLinks() {
 	s.dropNewlyExcluded()
 	s.holdings.recheckUploads()
 	s.schedule.scanAll()
+}
+
+// linkCount is the number of links that this device does not sync. It is unknown until the first scan has ended.
+type linkCount struct {
+	count   int64
+	isKnown bool
+}
+
+// countLinks counts the links that this device lists as not synced. Those that a rule excludes are not among them.
+func (l *loop) countLinks() linkCount {
+	links := linkCount{isKnown: l.scanner.compared}
+	for _, p := range l.unread.problems {
+		if problems.IsLink(p) {
+			links.count++
+		}
+	}
+	return links
+}
+
+// noteLinks records how many links another device does not sync. If count is nil, the last number stays. The caller holds mu.
+func (x *exchange) noteLinks(d *device, count *int64) {
+	if count != nil && *count >= 0 && *count != d.Links {
+		d.Links = *count
+		x.hasUnsavedContacts = true
+	}
 }

@@ -109,6 +109,7 @@ func (l *loop) keepUpdated(ctx context.Context) {
 		if l.guard.answering != "" { // clear the answer even after an error, or it could be applied to a later question, such as one about a missing disk
 			l.board.forgetUserAnswer()
 		}
+		l.exchange.storeUnsavedContacts()
 		l.reportUpdateResult(err)
 		l.endTask(err)
 		if l.task != nil {

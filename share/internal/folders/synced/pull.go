@@ -206,6 +206,9 @@ func (x *exchange) deliverNews(d *device, c *messages.Conn, answer messages.Mess
 	if !d.online || !d.isFresh() {
 		apartSince = d.Seen
 	}
+	if !d.online {
+		x.forgetLostChanges(d, answer.IndexNews.Known)
+	}
 	d.conn = c.Conn().ID()
 	d.online = true
 	d.refusal = nil
@@ -222,12 +225,14 @@ func (x *exchange) deliverNews(d *device, c *messages.Conn, answer messages.Mess
 		d.Partial = answer.Partial
 		x.saveDevices()
 	}
+	x.noteLinks(d, answer.Links)
+	x.noteConfirmation(d, answer, asked.Known)
 	hasRest := completesEarlyIndex(&x.store.record, answer)
 	if answer.Complete || hasRest || !asked.Known.Covers(answer.IndexNews.Known) {
 		merged = make(chan struct{})
 		x.inbox = append(x.inbox, delivery{answer.IndexNews, asked, merged, apartSince, answer.Reading, hasRest})
 		d.merged = merged
-	} else if !changed {
+	} else if !changed && !x.hasUnsavedContacts {
 		return nil
 	}
 	x.heard = x.heard || (merged == nil && asked == x.store.state)

@@ -143,9 +143,18 @@ func (st *store) noteMembers(changes []node.Envelope) { st.record.Members = chan
 
 // noteContacts records what is known about the devices. The caller holds mu.
 func (st *store) noteContacts(devices map[peer.ID]*device) {
+	all := index.Known{}
+	for _, d := range devices {
+		all.AddAll(d.confirmed.applied)
+	}
+	st.record.Confirmed = all
+
 	st.record.Contacts = map[string]state.Contact{}
 	for p, d := range devices {
-		st.record.Contacts[p.String()] = d.Contact
+		contact := d.Contact
+		contact.Applied = state.NewStampDifference(all, d.confirmed.applied)
+		contact.Kept = state.NewStampDifference(all, d.confirmed.kept)
+		st.record.Contacts[p.String()] = contact
 	}
 }
 

@@ -211,7 +211,8 @@ func (x *exchange) setMembers(m members.Set) {
 	for p := range m.ByPeer {
 		if x.devices[p] == nil && p != x.syncer.Node.ID() {
 			isAdded := len(former.Changes) > 0 && !former.IncludesDevice(p)
-			x.devices[p] = &device{Contact: x.store.record.Contacts[p.String()], isAdded: isAdded, listedAt: time.Now()}
+			contact := x.store.record.Contacts[p.String()]
+			x.devices[p] = &device{Contact: contact, confirmed: loadConfirmation(&x.store.record, contact), isAdded: isAdded, listedAt: time.Now()}
 		}
 	}
 	x.retry = true // the last device that might have a missing file may be gone

@@ -95,7 +95,11 @@ func (st *settlement) run(ctx context.Context) (s report.Synced, err error) {
 		return s, err
 	}
 	st.askAllToApply(ctx, applied.known)
+	st.confirmReplies()
+	st.exchange.checkSelectiveDevices(ctx)
+
 	s = st.describeSettled(held, applied)
+	s.Unconfirmed = st.exchange.needsConfirmationOf(applied.known)
 	st.addSoleFiles(ctx, &s)
 	st.addStandings(&s, applied.known)
 	st.awaitFarewell(ctx)
@@ -302,6 +306,18 @@ func (st *settlement) watchPulls(ctx context.Context, p peer.ID, stamps index.Kn
 	return last
 }
 
+// confirmReplies records what the devices have applied, because this peer may stop before its next pull.
+func (st *settlement) confirmReplies() {
+	defer st.exchange.storeUnsavedContacts()
+	st.store.mu.Lock()
+	defer st.store.mu.Unlock()
+	for p, r := range st.replies {
+		if d := st.exchange.devices[p]; d != nil && !r.behind {
+			st.exchange.confirmChanges(d, r.known)
+		}
+	}
+}
+
 // addSoleFiles asks the devices what they leave out. If one does not answer, s keeps the last count.
 func (st *settlement) addSoleFiles(ctx context.Context, s *report.Synced) {
 	count, known := st.exchange.countSoleFiles(ctx, map[peer.ID]map[names.Path]bool{})
@@ -331,6 +347,7 @@ func (st *settlement) addStandings(s *report.Synced, stamps index.Known) {
 		hasScanned := r.answered || d.scannedAt.After(st.since)
 		shown.Online = met
 		shown.Connecting = false
+		shown.Lacks = !met && d.lacksChanges(stamps)
 		shown.Unchecked = met && !hasScanned
 		shown.Current = met && r.hasAll(stamps) && stamps.Covers(r.scanned)
 		shown.Waits = r.waits

@@ -54,6 +54,7 @@ func (x *exchange) keepCountingSoleFiles(ctx context.Context) {
 		here := x.board.news.Next()
 		there := x.newsArrived.Next()
 		start := time.Now()
+		x.checkSelectiveDevices(ctx)
 		count, known := x.countSoleFiles(ctx, leftOut)
 		if known {
 			x.storeSoleFiles(count.onlyHere)
@@ -115,12 +116,7 @@ func (x *exchange) countSoleFiles(ctx context.Context, leftOut map[peer.ID]map[n
 func (x *exchange) needsNoCount() bool {
 	x.store.mu.Lock()
 	defer x.store.mu.Unlock()
-	for _, d := range x.devices {
-		if !d.Partial && (!d.excludes || d.lacks(members.CanLeftOut)) {
-			return true
-		}
-	}
-	return len(x.devices) == 0
+	return len(x.devices) == 0 || x.hasDeviceThatKeepsAll()
 }
 
 func (x *exchange) askWhatIsLeftOut(ctx context.Context, device peer.ID) (map[names.Path]bool, error) {

@@ -51,8 +51,8 @@ func (up *updater) collectProblems() (all, held *report.Problems) {
 	return all, held
 }
 
-// reportUpdateResult decides the state of the folder, and tells the other devices about it. The folder is up to date only if
-// none of the cases here applies.
+// reportUpdateResult decides the state of the folder, and tells the other devices about it. The folder is current only if
+// none of the cases here applies. To be up to date, it also needs a confirmation; see confirmed.go.
 func (l *loop) reportUpdateResult(err error) {
 	listed, held := l.updater.collectProblems()
 	l.schedule.noteHeld(held.Count > 0)
@@ -64,6 +64,7 @@ func (l *loop) reportUpdateResult(err error) {
 		awaitsRest = l.exchange.awaitsRest()
 		working = working || (awaitsRest && l.exchange.mayRestArriveSoon())
 	})
+	links := l.countLinks()
 	if !working {
 		l.board.meters.reset()
 	}
@@ -75,6 +76,7 @@ func (l *loop) reportUpdateResult(err error) {
 	defer l.store.mu.Unlock()
 	o := outcome{missing: l.updater.missing, held: held.Count, problems: listed, scanEvery: l.schedule.polledEvery}
 	o.settled = err == nil && !due && len(l.updater.downloads.jobs) == 0
+	o.links = links
 	o.reads = !l.unread.readings.IsEmpty()
 	awaitsDevice := err == errNoAnswer && l.exchange.mayDeviceAnswerSoon()
 	continues := (err == nil && working) || err == errInterrupted
@@ -179,6 +181,7 @@ func (f *folder) describeFolder() report.Synced {
 		s.Files = f.store.state.Files
 		s.Size = f.store.state.Size
 		s.UnaskedLoss = f.board.describeUnaskedLoss()
+		s.Unconfirmed = f.exchange.isUnconfirmed(f.store.state.Known)
 		s.Copies = int64(len(copies))
 		s.CopyPaths = copies[:min(len(copies), pathsShown)]
 	}
@@ -200,6 +203,8 @@ func (f *folder) describeFolder() report.Synced {
 			shown.Online = true
 			shown.Current = true
 		}
+		shown.Lacks = !shown.Online && f.store.state != nil && d.lacksChanges(f.store.state.Known)
+		shown.Links = d.Links
 		shown.Connecting = isDialling && !shown.Online && d.isSought()
 		if why := f.syncer.Node.WhyNotMet(p); why != nil && why.HasKnownCause() && !shown.Online {
 			shown.Obstacle, shown.ObstacleKey = why.DescribeAbsence()

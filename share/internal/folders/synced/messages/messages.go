@@ -96,6 +96,8 @@ type Summary struct {
 	Excludes bool   `json:"excludes,omitempty"`      // in its answer: the device has rules of its own that leave files out
 	News     bool   `json:"news,omitempty"`          // in the message after that answer: something has changed; otherwise it is a heartbeat
 
+	Links *int64 `json:"links,omitempty"` // in the answer to OpPull: the number of links that the device does not sync; nil: unknown
+
 	Got index.Known `json:"-"` // in OpPull: see index.Parts; it has lines of its own, which count only for this message
 
 	IDs      []content.ID `json:"ids,omitempty"`      // in OpHas; in its answer: those that the device has

@@ -21,6 +21,11 @@ type Contact struct {
 	Seen    time.Time `json:"seen,omitzero"`     // until when this device has had its news
 	Can     []string  `json:"can,omitempty"`     // see members.Abilities
 	Partial bool      `json:"partial,omitempty"` // see messages.Summary.Partial
+	Links   int64     `json:"links,omitempty"`   // see messages.Summary.Links
+
+	// Applied and Kept are the changes that the device has confirmed; see ../confirmed.go. Releases up to 0.5.0 store neither.
+	Applied *StampDifference `json:"applied,omitempty"`
+	Kept    *StampDifference `json:"kept,omitempty"`
 }
 
 // ToAddrInfo returns where to dial the device p.
@@ -84,6 +89,8 @@ type Record struct {
 	AlsoSyncedBy string             `json:"also_synced_by,omitempty"`
 	Members      []node.Envelope    `json:"members"`
 	Contacts     map[string]Contact `json:"contacts,omitempty"` // by peer ID
+	// Confirmed has the stamps that at least one of the contacts has applied.
+	Confirmed index.Known `json:"confirmed,omitempty"`
 	// NamedDirs has the directories that the patterns in Exclude have named; see ../named.go.
 	NamedDirs excludes.NamedDirs `json:"named_dirs,omitempty"`
 	// Stignores has the patterns of Syncthing's ignore files, by the local paths of their directories.

@@ -1,0 +1,168 @@
+package synced
+
+import (
+	"context"
+	"maps"
+
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/members"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/messages"
+	"github.com/p2pshare/p2pshare/share/internal/folders/synced/state"
+	"github.com/p2pshare/p2pshare/share/names"
+)
+
+// A device confirms its stamps with each answer that does not say "behind". The record keeps these confirmations, so they also count
+// while the device is offline, and after a restart. One that is lost in a crash only delays the words "up to date".
+
+// confirmation is what another device has said about its disk. Both sets are nil while that is unknown.
+type confirmation struct {
+	applied index.Known // it has nothing left to do for these changes
+	kept    index.Known // the part of applied that counts for "up to date"; see confirmChanges
+}
+
+// isUnconfirmed reports whether the folder has other devices, and none of them has confirmed one of these changes.
+// The caller holds mu.
+func (x *exchange) isUnconfirmed(stamps index.Known) bool {
+	for run, number := range stamps {
+		if !x.isKeptElsewhere(index.Stamp{Run: run, Number: number}) {
+			return len(x.devices) > 0
+		}
+	}
+	return false
+}
+
+// isKeptElsewhere reports whether another device has confirmed a change. The caller holds mu.
+func (x *exchange) isKeptElsewhere(stamp index.Stamp) bool {
+	for _, d := range x.devices {
+		if d.confirmed.kept.Has(stamp) {
+			return true
+		}
+	}
+	return false
+}
+
+// lacksChanges reports whether the device is known not to have applied some of these changes.
+func (d *device) lacksChanges(stamps index.Known) bool {
+	return d.confirmed.applied != nil && !d.confirmed.applied.Covers(stamps)
+}
+
+// forgetLostChanges is called with the first answer of a stream, because the device may have been restored from a backup.
+// The caller holds mu.
+func (x *exchange) forgetLostChanges(d *device, known index.Known) {
+	if d.confirmed.applied == nil || !known.Covers(d.confirmed.applied) {
+		d.confirmed.applied = d.confirmed.applied.Intersect(known)
+		d.confirmed.kept = d.confirmed.kept.Intersect(known)
+		x.hasUnsavedContacts = true
+	}
+}
+
+// noteConfirmation records the answer to a pull. own has the stamps of this device. The caller holds mu.
+func (x *exchange) noteConfirmation(d *device, answer messages.Message, own index.Known) {
+	brought := index.Known{} // changes that come from elsewhere need no confirmation
+	brought.Add(answer.IndexNews.Known.Beyond(own)...)
+	x.addConfirmed(&d.confirmed.applied, brought)
+	x.addConfirmed(&d.confirmed.kept, brought)
+
+	if !answer.Behind {
+		x.confirmChanges(d, answer.IndexNews.Known)
+	}
+}
+
+// confirmChanges records that a device has applied changes. If it leaves files out, they count only after checkSelectiveDevices.
+// If all devices do so, they count at once, because sole.go then names the files that nobody takes. The caller holds mu.
+func (x *exchange) confirmChanges(d *device, stamps index.Known) {
+	x.addConfirmed(&d.confirmed.applied, stamps)
+	if d.keepsAll() || !x.hasDeviceThatKeepsAll() {
+		x.addConfirmed(&d.confirmed.kept, stamps)
+	}
+}
+
+// addConfirmed adds stamps to a set of a confirmation. The caller holds mu.
+func (x *exchange) addConfirmed(set *index.Known, stamps index.Known) {
+	if set.Covers(stamps) {
+		return
+	}
+	if *set == nil {
+		*set = index.Known{}
+	}
+	set.AddAll(stamps)
+	x.hasUnsavedContacts = true
+}
+
+// keepsAll reports whether the device takes every file, as far as it can be asked.
+func (d *device) keepsAll() bool {
+	return !d.Partial && (!d.excludes || d.lacks(members.CanLeftOut))
+}
+
+// hasDeviceThatKeepsAll reports whether another device takes every file. The caller holds mu.
+func (x *exchange) hasDeviceThatKeepsAll() bool {
+	for _, d := range x.devices {
+		if d.keepsAll() {
+			return true
+		}
+	}
+	return false
+}
+
+// checkSelectiveDevices asks the devices that leave files out which these are. The confirmation of such a device counts if it leaves
+// out no file that still needs one.
+func (x *exchange) checkSelectiveDevices(ctx context.Context) {
+	for _, online := range x.listOnline() {
+		var d *device
+		var applied index.Known
+		x.store.withLock(func() {
+			d = x.devices[online.ID]
+			if d != nil && !d.confirmed.kept.Covers(d.confirmed.applied) {
+				applied = maps.Clone(d.confirmed.applied)
+			}
+		})
+		if applied == nil || !x.needsConfirmationOf(applied) {
+			continue
+		}
+
+		leftOut, err := x.askWhatIsLeftOut(ctx, online.ID)
+		if err != nil {
+			continue // it is asked again after the next change
+		}
+
+		x.store.withLock(func() {
+			if x.store.state != nil && !x.hasUnconfirmedFile(leftOut) {
+				x.addConfirmed(&d.confirmed.kept, applied.Intersect(d.confirmed.applied))
+				x.wakeUp()
+				x.syncer.changed.Ring()
+			}
+		})
+	}
+}
+
+// needsConfirmationOf is isUnconfirmed for a caller that does not hold mu.
+func (x *exchange) needsConfirmationOf(stamps index.Known) (needs bool) {
+	x.store.withLock(func() { needs = x.isUnconfirmed(stamps) })
+	return needs
+}
+
+// hasUnconfirmedFile reports whether no other device has confirmed a file at or below these paths. The caller holds mu.
+func (x *exchange) hasUnconfirmedFile(paths map[names.Path]bool) bool {
+	for top := range paths {
+		for _, v := range x.store.state.AtAndBelow(top) {
+			if index.IsFile(v.ID) && !x.isKeptElsewhere(v.Stamp) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// storeUnsavedContacts is called after each update, so that one write stores the answers of many devices.
+func (x *exchange) storeUnsavedContacts() {
+	x.store.mu.Lock()
+	defer x.store.mu.Unlock()
+	if x.hasUnsavedContacts {
+		x.saveDevices() // after an error, storeRecordIfChanged tries again
+	}
+}
+
+// loadConfirmation returns what the record has stored for a contact.
+func loadConfirmation(r *state.Record, c state.Contact) confirmation {
+	return confirmation{applied: c.Applied.ApplyTo(r.Confirmed), kept: c.Kept.ApplyTo(r.Confirmed)}
+}
