@@ -152,8 +152,14 @@ func examineSynced(d *SyncedDir, now time.Time) (findings []Finding) {
 	if d.IsBlocked() {
 		add(finding.SyncBlocked.Because(finding.Cause{Key: d.ProblemKey, Text: d.Problem, Remedy: d.Remedy("DIR")}), d.ProblemValues)
 	}
+	if d.State == share.FollowCurrent && d.Unconfirmed {
+		add(finding.SyncUnconfirmed, nil)
+	}
 	for _, device := range d.Devices {
 		d.examineDevice(device, now, add)
+		if device.Links > 0 {
+			add(finding.SyncLinksElsewhere, share.Values{"device": device.Name, "n": device.Links})
+		}
 	}
 	d.examineFiles(add)
 	if d.AlsoSyncedBy != "" {

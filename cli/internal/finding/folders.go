@@ -105,6 +105,10 @@ var (
 		remedy: "let only one program sync it, because each takes the other's work for changes by you"})
 	SyncFilesOnlyHere = declare(Kind{area: AreaSync, key: "doctor.sync_only_here", weight: api.OK,
 		text: "files that no other device keeps: {n}"})
+	SyncUnconfirmed = declare(Kind{area: AreaSync, key: "doctor.sync_unconfirmed", weight: api.OK,
+		text: "saved here, but not yet confirmed by another device"})
+	SyncLinksElsewhere = declare(Kind{area: AreaSync, key: "doctor.sync_links", weight: api.OK,
+		text: "symbolic links on {device} that are not synced: {n}"})
 	SyncOldVersions = declare(Kind{area: AreaSync, key: "doctor.sync_old", weight: api.OK,
 		text: "{cause}"})
 	SyncScanned = declare(Kind{area: AreaSync, key: "doctor.sync_scanned", weight: api.OK,

@@ -48,8 +48,12 @@ func (n *Notes) PrintNews(folders []share.Synced, now time.Time) (pending bool) 
 func (n *Notes) printState(d *control.SyncedDir, noted *notedFolder, now time.Time) (pending bool) {
 	con := n.con
 	if d.State == share.FollowCurrent {
-		if noted.cause != "" {
+		switch {
+		case noted.cause == "":
+		case d.IsUpToDate():
 			con.PrintNote("%s is up to date again", con.TildePath(d.Dir))
+		default:
+			con.PrintNote("%s no longer waits; it is %s", con.TildePath(d.Dir), unconfirmedText)
 		}
 		noted.blockedSince = time.Time{}
 		noted.cause = ""

@@ -27,6 +27,8 @@ func TestDaemonNotesEachProblemOfAFolderOnce(t *testing.T) {
 		{held, "", true}, {current, "", false}, // a brief wait
 		{held, "", true}, {held, "work waits: " + heldText, false}, {updating, "", false}, {held, "", false},
 		{current, "work is up to date again", false},
+		{held, "", true}, {held, "work waits: ", false},
+		{share.Synced{Dir: "work", State: share.FollowCurrent, Unconfirmed: true}, "work no longer waits; it is saved here, but not yet confirmed", false},
 		{blockedFolder(share.FollowAsking, "sync.restored", "why"), "makes the other devices like the backup", false},
 		{kept, "kept files, which may be the only copies: 2", false}, {kept, "", false},
 		{emptied, "43 files deleted or overwritten here, and so on all devices; to undo that: p2pshare sync --undo 7 ", false}, {emptied, "", false},

@@ -129,6 +129,9 @@ func syncStateText(d *control.SyncedDir, detailed bool) string {
 		if trouble := control.DeviceTrouble(device); trouble != "" {
 			others = append(others, trouble)
 		}
+		if device.Lacks && detailed && device.Problem == "" {
+			others = append(others, device.Name+" lacks changes")
+		}
 		switch {
 		case device.Problem != "":
 			others = append(others, device.Name+": "+device.Problem)
@@ -172,15 +175,22 @@ func syncStateText(d *control.SyncedDir, detailed bool) string {
 	return strings.Join(append(parts, others...), "; ")
 }
 
+// unconfirmedText is the state of a folder that lacks only a confirmation. It is also true if an earlier release has stored none.
+const unconfirmedText = "saved here, but not yet confirmed by another device"
+
 // syncStateWords returns the state of a folder on this device.
 func syncStateWords(d *control.SyncedDir) string {
 	switch {
 	case d.Paused:
 		return "paused" + pauseEndText(d)
-	case d.State == share.FollowCurrent && d.Copies > 0:
+	case d.IsUpToDate() && d.Copies > 0:
 		return "up to date, but with " + human.Plural(int(d.Copies), "conflict")
-	case d.State == share.FollowCurrent:
+	case d.IsUpToDate():
 		return "up to date"
+	case d.State == share.FollowCurrent && d.Copies > 0:
+		return unconfirmedText + ", and with " + human.Plural(int(d.Copies), "conflict")
+	case d.State == share.FollowCurrent:
+		return unconfirmedText
 	case d.State == share.FollowWaiting:
 		return "waits: " + d.Problem
 	case d.State == share.FollowAsking:
@@ -228,6 +238,7 @@ func attentionLines(con *console.Console, d *control.SyncedDir) []string {
 		lines = append(lines, "do: compare the two and delete one, or keep both with p2pshare sync --dismiss "+dir)
 	}
 	lines = append(lines, human.FileListLines("not synced", "not synced", problems, d.ProblemCount)...)
+	lines = append(lines, linkLines(markFalseContacts(con, d))...)
 	lines = append(lines, gapLines(d)...)
 	if d.UnaskedLoss.Files > 0 {
 		lines = append(lines, unaskedLossText(d, dir))
@@ -260,6 +271,16 @@ func attentionLines(con *console.Console, d *control.SyncedDir) []string {
 func unaskedLossText(d *control.SyncedDir, dir string) string {
 	loss := d.UnaskedLoss
 	return fmt.Sprintf("%s deleted or overwritten here, and so on all devices; to undo that: p2pshare sync --undo %d %s", human.Plural(int(loss.Files), "file"), loss.Step, dir)
+}
+
+// linkLines counts the links that the other devices leave out.
+func linkLines(d *control.SyncedDir) (lines []string) {
+	for _, device := range d.Devices {
+		if device.Links > 0 {
+			lines = append(lines, fmt.Sprintf("not synced: %s on %s; p2pshare sync there has details", human.Plural(int(device.Links), "symbolic link"), device.Name))
+		}
+	}
+	return lines
 }
 
 // gapLines names the files that no other device takes, and the devices that could not be checked.

@@ -43,7 +43,7 @@ brings back what was deleted or overwritten. The PATH after such a flag is a
 synced folder, or anything that is or was in it. To undo something other than
 the last step, name a STEP, a VERSION of a file or a TIME before PATH.
 
-A folder that is not up to date "waits", and names the file, the cause and the remedy.
+A folder that can't sync a file "waits", and names the file, the cause and the remedy.
 It "asks" if most files vanish, are emptied, or come from a backup. These changes do
 not spread until you answer with --restore or --accept.
 

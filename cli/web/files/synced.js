@@ -76,10 +76,12 @@ function findShownState(dir) {
   if (dir.paused) return 'paused'
   if (dir.state !== 'current') return dir.state
   if (dir.copies) return 'conflicts'
+  if (dir.unconfirmed) return 'unconfirmed'
   return dir.devices.length ? 'current' : 'alone'
 }
 
-const stateTexts = { ...t.followStates, removed: t.removedHere, waiting: t.folderWaits, paused: t.syncPaused, conflicts: t.hasConflicts, alone: t.noOtherDevice }
+const stateTexts = { ...t.followStates, removed: t.removedHere, waiting: t.folderWaits, paused: t.syncPaused, conflicts: t.hasConflicts,
+  unconfirmed: t.notConfirmed, alone: t.noOtherDevice }
 
 const oldVersions = '.p2pshare-old'
 
@@ -103,6 +105,8 @@ async function explainLeaving(means, path, device) {
 /** @type {(dir: any) => string} */
 function describeProblem(dir) {
   if (dir.paused) return dir.paused_until ? t.pausedUntil(clock(dir.paused_until)) : t.pausedUntilResumed
+  const mayArriveSoon = dir.devices.some(device => device.online) // a sentence would flash up with each save
+  if (dir.state === 'current' && dir.unconfirmed && !mayArriveSoon) return t.notConfirmedMeans
   return dir.problem ? visible(said({ key: dir.problem_key, kind: dir.kind, values: dir.problem_values, message: dir.problem })) : ''
 }
 
@@ -124,7 +128,7 @@ function makeRow({ dir: path, name: given }) {
     if (await ask(t.stopSyncingAsk(name), means, t.stopSyncing, () => remove('sync', { dir: path }))) tell(t.notSyncedNow(name))
   }))
   const pause = makePause(path, name)
-  const news = [makeQuestion, makeCode, makeDepartures, makeUnaskedLoss, makeConflicts, makeKept, makeLost, makeProblems].map(make => make(path, name))
+  const news = [makeQuestion, makeCode, makeDepartures, makeUnaskedLoss, makeConflicts, makeKept, makeLost, makeProblems, makeLinks].map(make => make(path, name))
   const rest = [makeDevices, makeHistory, makeTree, makeExclusions, makeUpkeep].map(make => make(path, name))
   const details = h('div', { hidden: true },
     h('div', { class: 'item summary' }, meta, h('div', { class: 'acts' }, add, pause.element, revealer(() => path, name), stop)), rest.map(part => part.element))
@@ -264,16 +268,16 @@ function makeDevice(device, path, folder) {
 
 const longAgo = 2 * 86400e3 // ms
 
-function describeDevice({ online, current, seen, problem, waits, asks, reading, paused, partial, pausedHere, obstacle_key: key }) {
+function describeDevice({ online, current, lacks, seen, problem, waits, asks, reading, paused, partial, pausedHere, obstacle_key: key }) {
   const lastSeen = seen ? t.lastSeen(Date.now() - new Date(seen).getTime() > longAgo ? ago(seen) : clock(seen)) : ''
   if (pausedHere) return lastSeen // a paused folder does not know which devices are online
-  if (paused) return t.devicePaused
+  if (paused) return [t.devicePaused, lacks && t.lacksChanges].filter(Boolean).join(' · ')
   if (problem) return t.deviceRefuses
   if (reading) return t.online + ' · ' + t.deviceReading
   if (asks) return t.online + ' · ' + t.deviceAsks
   if (waits) return t.online + ' · ' + t.deviceWaits
   if (online) return t.online + ' · ' + (!current ? t.catchingUp : partial ? t.hasChosenPart : t.hasEverything)
-  return [t.offline, lastSeen, key && said({ key })].filter(Boolean).join(' · ')
+  return [t.offline, lacks && t.lacksChanges, lastSeen, key && said({ key })].filter(Boolean).join(' · ')
 }
 
 /** @typedef {import('./syncparts.js').Part} Part */
@@ -321,6 +325,19 @@ function makeUpkeep() {
     update({ old_size: old, old_removed: removed, scan_every_s: every }) {
       setText(element, [old && t.oldVersionsSize(size(old)), every && t.checkedEvery(every), removed && t.oldVersionsRemoved].filter(Boolean).join(' · '))
       return old || every || removed
+    },
+  }
+}
+
+/** @type {() => Part} makeLinks counts the links that the other devices leave out. */
+function makeLinks() {
+  const element = h('p', { class: 'meta' })
+  return {
+    element,
+    update(dir) {
+      const devices = labelDevices(dir).filter(device => device.links)
+      setText(element, devices.map(device => t.linksLeftOut(device.links, device.label)).join(' · '))
+      return devices.length
     },
   }
 }
