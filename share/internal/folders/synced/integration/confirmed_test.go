@@ -5,6 +5,7 @@ import (
 	"os"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/state"
@@ -91,7 +92,7 @@ func TestDeviceConfirmsNoFileThatItLeavesOut(t *testing.T) {
 
 	ann.write(tree{"photo.raw": "left out"})
 	ann.awaitStatus("the NAS", func(s share.Synced) bool { return s.Files == 7 && s.Devices[0].Current })
-	if s := ann.settle(ann.status().Devices[0].Seen); s.State != share.FollowCurrent || !s.Unconfirmed {
+	if s := ann.settle(time.Time{}); s.State != share.FollowCurrent || !s.Unconfirmed {
 		t.Errorf("only ann has photo.raw, and the folder is %+v", s)
 	}
 }
