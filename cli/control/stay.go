@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -20,6 +21,9 @@ import (
 
 // Without a daemon, the commands add, ui, follow and sync run until Ctrl-C. Each keeps a request POST /stay open meanwhile,
 // whichever process runs the peer. A temporary peer serves the shares only while such a request asks for that.
+//
+// The command ui resumes the shares of the commands that had ended when it began. Those that run beside it end their own shares.
+// ui carries their list from one peer to the next, because the peer may stop together with one of them.
 
 // StayRequest is the body of POST /stay. It lasts until the client closes the connection, or the peer stops.
 type StayRequest struct {
@@ -35,13 +39,17 @@ type StayRequest struct {
 	Command string `json:"command,omitempty" older:"omit"`
 	// true: the shares of the command stay on the local network, because they did so with its earlier peer
 	Nearby bool `json:"nearby,omitempty" older:"omit"`
+	// the commands that have run beside this one at its earlier peers, separated by spaces; it does not resume their shares
+	Beside string `json:"beside,omitempty" older:"omit"`
 }
 
 // Staying is sent when POST /stay has taken effect, and again whenever a command comes or goes.
 type Staying struct {
 	Sharers int  `json:"sharers"`           // number of commands for which the peer serves the shares
-	Resumes bool `json:"resumes,omitempty"` // true: one of them also serves the shares of commands that have ended
+	Resumes bool `json:"resumes,omitempty"` // true: one of them also serves the shares of commands that have ended, without an exception for this one
 	Nearby  bool `json:"nearby,omitempty"`  // the value for the request with which this command continues at another peer
+	// the commands to add to the field beside of that request, separated by spaces; each is reported once
+	Beside string `json:"beside,omitempty"`
 }
 
 // Emptied reports that the last share was removed.
@@ -104,6 +112,8 @@ type stayRequests struct {
 	ended []share.Upload // guarded by mu: the latest uploads that have ended, because the library returns each only once
 	count int            // guarded by mu: the number of uploads that have ever been in ended
 
+	beside map[*StayRequest][]string // guarded by mu: for each open request that resumes shares, the commands that have run beside it
+
 	changed chans.Bell // rings when open has changed
 }
 
@@ -142,7 +152,7 @@ func (s *Server) serveStayRequest(r *http.Request, req StayRequest, out *api.Str
 	if api.WantsObject(r) { // such a client can't follow events
 		return &StayEnded{}, nil
 	}
-	s.streamStayEvents(ctx, req, out)
+	s.streamStayEvents(ctx, &req, out)
 	s.stays.mu.Lock()
 	end := s.stays.end
 	s.stays.mu.Unlock()
@@ -180,7 +190,14 @@ func (s *Server) changeStays(change func([]*StayRequest) []*StayRequest) {
 	if !s.cfg.Temporary || s.isStopping() {
 		return
 	}
-	s.cfg.Library.ResumeStopped(slices.ContainsFunc(s.stays.open, isResuming))
+
+	s.stays.noteCommandsBeside()
+	resumes := slices.ContainsFunc(s.stays.open, isResuming)
+	if resumes {
+		s.cfg.Library.KeepStopped(s.stays.listUnresumed())
+	}
+	s.cfg.Library.ResumeStopped(resumes)
+
 	if slices.ContainsFunc(s.stays.open, isSharing) {
 		s.cfg.Library.ResumeShares()
 	} else {
@@ -191,6 +208,47 @@ func (s *Server) changeStays(change func([]*StayRequest) []*StayRequest) {
 func isSharing(req *StayRequest) bool   { return req.Shares }
 func isResuming(req *StayRequest) bool  { return req.Shares && req.Command == "" }
 func isPassingOn(req *StayRequest) bool { return req.PassesOn }
+
+// noteCommandsBeside brings st.beside up to date with the open requests. The caller holds mu.
+func (st *stayRequests) noteCommandsBeside() {
+	beside := map[*StayRequest][]string{}
+	for _, req := range st.open {
+		if !isResuming(req) {
+			continue
+		}
+		commands, isKnown := st.beside[req]
+		if !isKnown {
+			commands = strings.Fields(req.Beside)
+		}
+		for _, other := range st.open {
+			if other.Shares && other.Command != "" && !slices.Contains(commands, other.Command) {
+				commands = append(commands, other.Command)
+			}
+		}
+		beside[req] = commands
+	}
+	st.beside = beside
+}
+
+// listUnresumed returns the commands that have run beside each of the requests that resume shares. The caller holds mu.
+func (st *stayRequests) listUnresumed() (unresumed []string) {
+	counts := map[string]int{}
+	for _, commands := range st.beside {
+		for _, id := range commands {
+			counts[id]++
+			if counts[id] == len(st.beside) {
+				unresumed = append(unresumed, id)
+			}
+		}
+	}
+	return unresumed
+}
+
+func (st *stayRequests) listBeside(req *StayRequest) []string {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return slices.Clone(st.beside[req])
+}
 
 func (st *stayRequests) countOpen(match func(*StayRequest) bool) (n int) {
 	st.mu.Lock()
@@ -215,7 +273,7 @@ func (s *Server) servesShares() bool {
 }
 
 // streamStayEvents sends the events of POST /stay until ctx ends.
-func (s *Server) streamStayEvents(ctx context.Context, req StayRequest, out *api.Stream) {
+func (s *Server) streamStayEvents(ctx context.Context, req *StayRequest, out *api.Stream) {
 	library := s.cfg.Library
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -257,8 +315,17 @@ func (s *Server) streamStayEvents(ctx context.Context, req StayRequest, out *api
 			}
 		})
 	}
+
+	known := len(strings.Fields(req.Beside))
 	for range retry.OnChange(ctx, s.stays.changed.Next) {
-		out.Send(&Staying{Sharers: s.stays.countOpen(isSharing), Resumes: s.stays.countOpen(isResuming) > 0, Nearby: req.Nearby})
+		beside := s.stays.listBeside(req)
+		now := &Staying{Sharers: s.stays.countOpen(isSharing), Nearby: req.Nearby}
+		now.Resumes = req.Command == "" && s.stays.countOpen(isResuming) > 0
+		if len(beside) > known {
+			now.Beside = strings.Join(beside[known:], " ")
+			known = len(beside)
+		}
+		out.Send(now)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
@@ -91,7 +92,11 @@ func stayWithPeer(ctx context.Context, con *console.Console, use *Session, c *St
 	if err != nil {
 		return err
 	}
-	defer stay.close()
+	defer func() {
+		stay.close()
+		c.Request.Beside = strings.Join(stay.beside, " ")
+	}()
+	use.OutlivesCommand = stay.first.Resumes
 	if err := c.beginOnce(ctx, use); err != nil {
 		return err
 	}
@@ -137,15 +142,18 @@ type stayStream struct {
 	cancel context.CancelFunc
 	events chan api.Event // closed when the request has ended
 
+	first control.Staying
+
 	// Read these fields only after events is closed.
-	last control.Staying
-	end  *control.StayEnded // nil: the connection has ended without it
-	err  error
+	beside []string // see control.StayRequest.Beside
+	last   control.Staying
+	end    *control.StayEnded // nil: the connection has ended without it
+	err    error
 }
 
 // openStay sends the request, and waits until the peer has accepted it. The caller closes the result.
 func openStay(ctx context.Context, use *Session, req control.StayRequest) (*stayStream, error) {
-	st := &stayStream{events: make(chan api.Event)}
+	st := &stayStream{events: make(chan api.Event), beside: strings.Fields(req.Beside)}
 	st.ctx, st.cancel = context.WithCancel(ctx)
 	go func() {
 		defer close(st.events)
@@ -153,15 +161,20 @@ func openStay(ctx context.Context, use *Session, req control.StayRequest) (*stay
 		st.end, st.err = use.Stay(st.ctx, req, func(e api.Event) {
 			if now, ok := e.(*control.Staying); ok {
 				st.last = *now
+				st.beside = append(st.beside, strings.Fields(now.Beside)...)
 			}
 			st.events <- e
 		})
 	}()
-	if _, accepted := <-st.events; !accepted {
+	first, accepted := <-st.events
+	if !accepted {
 		if st.err == nil {
 			return nil, fault.ErrGone
 		}
 		return nil, st.err
+	}
+	if now, ok := first.(*control.Staying); ok {
+		st.first = *now
 	}
 	return st, nil
 }

@@ -48,8 +48,8 @@ If a daemon runs, the command returns when the files are hashed and recorded.
 Otherwise it shows who downloads them; with --exit it only records them, for a
 daemon that starts later. Announcing many names to other networks takes longer,
 and a note says so. With -v it always prints the link and the content ID. After
-Ctrl-C, only daemon, bootstrap and ui share the files again, and no farther than
-before. p2pshare rm removes a share permanently.
+Ctrl-C, only the next start of daemon, bootstrap or ui shares the files again, and
+no farther than before. p2pshare rm removes a share permanently.
 
 A share that is "on this network" is suspended while the device is on another
 network, and stays local if the device joins a wider network. It goes farther

@@ -8,6 +8,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/share"
@@ -46,8 +47,9 @@ func (p *pathAdder) printHeldNotes() {
 func isRestricted(e *control.Added) bool { return e.Scope.To != "" || e.Scope.Unlisted }
 
 // printHowToGet ends brief output with the lines that are the same for all new shares.
-func (p *pathAdder) printHowToGet(hello api.Hello) {
+func (p *pathAdder) printHowToGet(use *connect.Session) {
 	con := p.con
+	hello := use.Hello()
 	e := &p.last
 	if !con.IsBrief() || p.count == 0 || len(p.pending) > 0 || e.HeldBack {
 		return
@@ -65,7 +67,7 @@ func (p *pathAdder) printHowToGet(hello api.Hello) {
 		con.PrintInfo("get it  %s", human.GetCommand(e.Flags, "NAME"))
 	}
 	until := fmt.Sprintf("process %d ends", hello.PID)
-	if !hello.Temporary {
+	if !hello.Temporary || use.OutlivesCommand {
 		until = con.OutStyle().Bold("p2pshare rm NAME")
 	} else if p.settings.Stays && !hasFailed {
 		until = "Ctrl-C"

@@ -61,7 +61,7 @@ func (p *pathAdder) addPending(ctx context.Context, use *connect.Session) error 
 	defer p.notePendingAnnouncements()
 	defer p.noteAmbiguousNetwork()
 	defer p.printHeldNotes()
-	defer p.printHowToGet(use.Hello())
+	defer p.printHowToGet(use)
 
 	for {
 		err := p.sendPending(ctx, use)

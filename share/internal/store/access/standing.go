@@ -22,8 +22,9 @@ type Situation struct {
 	Networks []node.LocalNetwork // the local networks that its machine is on
 	Changes  int                 // number of calls of Terms.Reconsider
 
-	Commands map[string]Command
-	PassedOn map[string][]string // the commands that pass on a download, by its path
+	Commands  map[string]Command
+	PassedOn  map[string][]string // the commands that pass on a download, by its path
+	Unresumed map[string]bool     // the commands to which Resumes does not apply
 }
 
 // Command is what is known about an entry of report.Term.Commands. The zero value allows the least.
@@ -71,10 +72,10 @@ func (s Situation) JudgeRecord(r catalog.Record) report.Standing {
 }
 
 func (s Situation) hasStopped(t report.Term) bool {
-	if len(t.Commands) == 0 || s.Resumes {
+	if len(t.Commands) == 0 || s.anyCommand(t, func(c Command) bool { return c.IsRunning }) {
 		return false
 	}
-	return !s.anyCommand(t, func(c Command) bool { return c.IsRunning })
+	return !s.Resumes || slices.ContainsFunc(t.Commands, func(id string) bool { return s.Unresumed[id] })
 }
 
 // HasReachedFar reports whether a share may leave the local network after its commands have ended.

@@ -63,6 +63,24 @@ func (t *Terms) SetResumes(resumes bool) (changed bool) {
 	return t.setFlag(&t.now.Resumes, resumes, resumes)
 }
 
+// SetUnresumed sets Situation.Unresumed, and reports whether that has changed it.
+func (t *Terms) SetUnresumed(commands []string) (changed bool) {
+	unresumed := map[string]bool{}
+	for _, id := range commands {
+		unresumed[id] = true
+	}
+
+	t.mu.Lock()
+	changed = !maps.Equal(t.now.Unresumed, unresumed)
+	t.now.Unresumed = unresumed
+	t.mu.Unlock()
+
+	if changed {
+		t.Reconsider()
+	}
+	return changed
+}
+
 func (t *Terms) setFlag(flag *bool, value, widens bool) (changed bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
