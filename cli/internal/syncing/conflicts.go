@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/syncfiles"
+	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -35,9 +37,40 @@ func (a *action) printConflicts(ctx context.Context) error {
 	if len(all) == 0 {
 		a.con.PrintNote("%s has no conflict", a.con.TildePath(a.path))
 	} else if !a.con.JSON {
-		a.con.PrintNote("p2pshare sync --keep newer %s keeps the newer versions; in place of newer, name a device or write both; or name one file", a.con.FolderArgument(a.path))
+		a.con.PrintNote("%s", explainHowToKeep(all, a.con.FolderArgument(a.path)))
 	}
 	return nil
+}
+
+// explainHowToKeep returns a command for each device whose versions can be kept. It never suggests --keep newer, because the files
+// that a joining device brings often have the time at which they were copied.
+func explainHowToKeep(all []syncfiles.ComparedConflict, argument string) string {
+	var commands []string
+	for _, c := range all {
+		for _, v := range c.Versions {
+			command := fmt.Sprintf("p2pshare sync --keep %s %s", fault.QuoteForShell(v.By), argument)
+			if selectsOneVersion(v.By, c.Versions) && !slices.Contains(commands, command) {
+				commands = append(commands, command)
+			}
+		}
+	}
+	if len(commands) == 0 {
+		return "p2pshare sync --keep this FILE keeps the version in that file; --keep both keeps all"
+	}
+
+	slices.Sort(commands)
+	return fmt.Sprintf("to keep one device's versions, run %s; --keep both keeps all; you can also name one file", strings.Join(commands, ", or "))
+}
+
+// selectsOneVersion reports whether --keep with the name of a device means exactly one of the versions.
+func selectsOneVersion(device string, versions []share.SyncVersion) bool {
+	count := 0
+	for _, v := range versions {
+		if strings.EqualFold(v.By, device) {
+			count++
+		}
+	}
+	return count == 1 && !slices.Contains([]string{"", share.KeepNewer, share.KeepBoth, share.KeepThis}, device)
 }
 
 func (a *action) printConflict(c syncfiles.ComparedConflict, inFull bool) {
