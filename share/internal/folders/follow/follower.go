@@ -24,6 +24,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/share/internal/folders/placing"
 	"github.com/p2pshare/p2pshare/share/internal/lookup/publish"
 	"github.com/p2pshare/p2pshare/share/internal/lookup/resolve"
 	"github.com/p2pshare/p2pshare/share/internal/shares/add"
@@ -245,8 +246,8 @@ func (fo *Follower) addJob(f catalog.Followed) (*job, error) {
 	return j, nil
 }
 
-// Remove stops following a directory. Its files stay. It returns ErrNotFound if the directory is not
-// followed.
+// Remove stops following a directory. Its files stay, and its unfinished downloads are deleted. It returns ErrNotFound if the
+// directory is not followed.
 func (fo *Follower) Remove(dir string) (report.Followed, error) {
 	fo.mu.Lock()
 	j := fo.findJob(dir)
@@ -261,6 +262,12 @@ func (fo *Follower) Remove(dir string) (report.Followed, error) {
 	if end != nil {
 		end()
 		<-j.done
+	}
+
+	if f := fo.readRecord(j); !isFirstUpdate(&f) { // otherwise the downloads in the directory are not its own
+		if err := placing.DeleteParts(f.Dir); err != nil {
+			fo.Log.Warn("deleting unfinished downloads failed", "dir", f.Dir, "err", err)
+		}
 	}
 	return j.status, fo.Catalog.RemoveFollowed(j.record.Key)
 }

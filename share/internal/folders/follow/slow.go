@@ -137,12 +137,8 @@ func (u *Update) reviewSlowDownloads() (arrived map[*placing.Target]bool) {
 			continue
 		}
 		d.stop()
-		switch {
-		case heir == nil:
-		case d.isComplete:
+		if heir != nil && d.isComplete {
 			arrived[heir] = u.MoveComplete(d.target, heir) == nil
-		case heir.Local != d.target.Local:
-			u.MoveStaged(d.target, heir)
 		}
 	}
 	u.slow.all = running

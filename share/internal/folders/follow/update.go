@@ -129,6 +129,7 @@ func (u *Update) Run(ctx context.Context) error {
 	}
 	wanted := u.Targets
 	u.arrived = u.reviewSlowDownloads()
+	u.PassOnParts(u.Targets, u.listSlowTargets())
 	u.findRoom()
 	failure := u.downloadWhatFits(ctx, wanted)
 	if ctx.Err() != nil {

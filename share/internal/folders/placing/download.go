@@ -114,16 +114,22 @@ func (b *Batch) PlaceStaged(ctx context.Context, f Staged, to *Target) error {
 	})
 }
 
-// CleanStaging deletes what was downloaded for other targets than these.
+// CleanStaging deletes the downloaded data that none of these targets can use.
 func (b *Batch) CleanStaging(keep []*Target) error {
 	if len(keep) == 0 {
 		err := disk.RemoveAll(b.Root, stagingPath)
 		disk.RemoveDir(b.Root, disk.OldDir) // ignore the error: the directory must stay if it has old versions
 		return err
 	}
+	entries := disk.NamesIn(b.Root, stagingPath)
+	if len(entries) == 0 {
+		return nil
+	}
+	heirs := b.matchParts(entries, keep)
 	outdated := map[string]string{} // by stagedName or nameBuiltDir
-	for _, name := range disk.NamesIn(b.Root, stagingPath) {
-		if staged := strings.TrimSuffix(strings.TrimPrefix(name, disk.PartialPrefix), disk.PartialSuffix); len(staged) == 2*stagedNameBytes {
+	for _, name := range entries {
+		staged := trimPartial(name)
+		if key, _, _ := strings.Cut(staged, keySeparator); len(key) == 2*stagedNameBytes && heirs[staged] == nil {
 			outdated[staged] = name
 		}
 	}
@@ -151,7 +157,7 @@ func (b *Batch) CountStagedBytes(t *Target) (bytes int64) {
 	if t.Entry.Size <= content.GroupSize {
 		return 0
 	}
-	for _, name := range []string{stagedName(t), disk.PartialPrefix + stagedName(t) + disk.PartialSuffix} {
+	for _, name := range []string{stagedName(t), namePartial(stagedName(t))} {
 		if info, err := b.Root.Lstat(path.Join(stagingPath, name)); err == nil {
 			bytes = max(bytes, min(disk.Allocated(info), t.Entry.Size))
 		}
@@ -159,15 +165,7 @@ func (b *Batch) CountStagedBytes(t *Target) (bytes int64) {
 	return bytes
 }
 
-// MoveStaged lets the download of one target resume with what has arrived for another one, if it can.
-func (b *Batch) MoveStaged(from, to *Target) {
-	partial := func(t *Target) string {
-		return path.Join(stagingPath, disk.PartialPrefix+stagedName(t)+disk.PartialSuffix)
-	}
-	disk.Rename(b.Root, partial(from), partial(to)) // after an error, the download begins again
-}
-
-// MoveComplete is like MoveStaged for a file that is complete.
+// MoveComplete gives the complete download of one target to another one with the same content.
 func (b *Batch) MoveComplete(from, to *Target) error {
 	if stagedName(from) == stagedName(to) {
 		return nil
@@ -177,17 +175,15 @@ func (b *Batch) MoveComplete(from, to *Target) error {
 
 const stagedNameBytes = 16
 
-// stagedName returns the path of a target in the staging directory. For a large file it depends only on the path, so that the
-// download of the next version finds what has arrived of this one.
+// stagedName returns the path of a target in the staging directory. For large files, see parts.go.
 func stagedName(t *Target) string {
 	if t.dir != nil {
 		return t.dir.name + "/" + path.Base(t.Local)
 	}
-	key := []byte(t.Local)
-	if !t.IsLarge() {
-		key = append(key, t.Entry.ID[:]...)
+	if t.IsLarge() {
+		return makePathKey(t) + keySeparator + makeContentKey(t)
 	}
-	return hashName(key)
+	return hashName(append([]byte(t.Local), t.Entry.ID[:]...))
 }
 
 func hashName(key []byte) string {
@@ -195,7 +191,7 @@ func hashName(key []byte) string {
 	return hex.EncodeToString(sum[:stagedNameBytes])
 }
 
-// IsLarge reports whether the download of t can resume. Two large targets with the same path must not be staged at the same time.
+// IsLarge reports whether the download of t can resume.
 func (t *Target) IsLarge() bool { return t.Entry.Size > content.GroupSize }
 
 // Complete files are handed over when their number is GroupMax or their total size is handOverBytes, and at least every
@@ -274,7 +270,10 @@ func newStaging(ctx context.Context, root *os.Root, synced *disk.TreeSync, targe
 
 	firsts := make(map[content.ID]*Target, len(targets))
 	for _, t := range targets {
-		if firsts[t.Entry.ID] == nil || t.replaces { // the file that it replaces may have most of the data
+		switch first := firsts[t.Entry.ID]; {
+		case first == nil, hasParts(root, t):
+			firsts[t.Entry.ID] = t
+		case t.replaces && !hasParts(root, first): // the file that it replaces may have most of the data
 			firsts[t.Entry.ID] = t
 		}
 	}

@@ -217,6 +217,7 @@ func (u *update) saveAndRemoveEntries(ctx context.Context, gone, wanted []names.
 	if err := cmp.Or(u.saveLocalEntries(placingCtx, unclaimed), ctx.Err()); err != nil {
 		return err
 	}
+	u.passOnParts(wanted)
 	if err := u.startDownloads(ctx, postponed); err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package synced
 import (
 	"cmp"
 	"context"
-	"maps"
 	"os"
 	"slices"
 	"sync"
@@ -35,10 +34,18 @@ const (
 )
 
 // cancelOutdated cancels the jobs with a large file that is no longer wanted, or with any file that the user no longer wants here.
-// wanted is sorted.
+// It also cancels a job if most of its paths have vanished, for example with a renamed directory. wanted is sorted.
 func (u *update) cancelOutdated(wanted []names.Path) {
+	vanished := map[*job]int{}
 	for p, c := range u.downloads.byPath {
-		if _, isWanted := slices.BinarySearch(wanted, p); u.state.IsAway(p) || (c.job.large && (!isWanted || u.state.Get(p).ID != c.target.Entry.ID)) {
+		_, isWanted := slices.BinarySearch(wanted, p)
+		if !isWanted {
+			vanished[c.job]++
+		}
+
+		isOutdated := !isWanted || u.state.Get(p).ID != c.target.Entry.ID
+		isMostlyInVain := 2*vanished[c.job] > len(c.job.paths)
+		if u.state.IsAway(p) || (c.job.large && isOutdated) || isMostlyInVain {
 			c.job.cancelled = true
 			c.job.cancel()
 		}
@@ -49,20 +56,19 @@ func (u *update) cancelOutdated(wanted []names.Path) {
 func (u *update) startDownloads(ctx context.Context, postponed []names.Path) error {
 	online := u.exchange.listOnline()
 	d := u.downloads
-	ending := map[content.ID]bool{}
+	awaited := map[content.ID]bool{} // a job will complete these, or leave its parts
+	freesParts := false
 	for _, c := range d.byPath {
-		if c.job.cancelled {
-			ending[c.target.Entry.ID] = true
+		if c.job.cancelled || c.job.large {
+			awaited[c.target.Entry.ID] = true
 		}
+		freesParts = freesParts || (c.job.cancelled && c.job.large)
 	}
-	defer clear(d.begun)
+
 	u.Targets = slices.DeleteFunc(u.Targets, func(t *placing.Target) bool {
 		p := u.paths[t]
-		if c, claimed := d.byPath[p]; (claimed && c.job.large) || ending[t.Entry.ID] {
-			return true // that job is about to end
-		}
-		if earlier := d.begun[t.Entry.ID]; earlier != nil && d.resumes[p] != t.Entry.ID {
-			u.MoveStaged(earlier, t)
+		if c, claimed := d.byPath[p]; (claimed && c.job.large) || awaited[t.Entry.ID] || (freesParts && t.IsLarge()) {
+			return true // the end of that job leads to another update
 		}
 		if d.failed[p] != t.Entry.ID && (len(online) > 0 || u.isOnThisMachine(t)) {
 			return false
@@ -84,8 +90,15 @@ func (u *update) startDownloads(ctx context.Context, postponed []names.Path) err
 	for _, p := range postponed {
 		waiting += u.state.Get(p).Size
 	}
+	resumed := map[content.ID]bool{} // the large files with one content share a job, because only one of them has its parts
 	for _, t := range u.Targets {
-		g := group{t.IsLarge(), d.resumes[u.paths[t]] == t.Entry.ID, !t.IsLarge() && u.Leaving[t.Local] != nil}
+		if t.IsLarge() && d.resumes[u.paths[t]] == t.Entry.ID {
+			resumed[t.Entry.ID] = true
+		}
+	}
+	for _, t := range u.Targets {
+		isEarlier := resumed[t.Entry.ID] || d.resumes[u.paths[t]] == t.Entry.ID
+		g := group{t.IsLarge(), isEarlier, !t.IsLarge() && u.Leaving[t.Local] != nil}
 		if groups[g] == nil {
 			order = append(order, g)
 		}
@@ -278,7 +291,7 @@ func (up *updater) placeDownloads(ctx context.Context, root *os.Root) error {
 				up.wakeUp()
 				return up.newUpdate(root).placeStaged(ctx, r)
 			}
-			up.downloads.noteEnd(r, up.store.state.Index)
+			up.downloads.noteEnd(r)
 			up.schedule.applyNow()
 		}
 	}
@@ -365,18 +378,27 @@ func (u *update) stillNeeds(p names.Path, id content.ID) bool {
 	return lacks && !u.state.IsAway(p) && u.isIncluded(p, id)
 }
 
-// cleanStaging deletes the downloaded parts of files that are no longer wanted.
+// passOnParts gives the downloaded parts of files that are no longer wanted to the wanted files that can use them.
+func (u *update) passOnParts(wanted []names.Path) {
+	if slices.ContainsFunc(u.Targets, (*placing.Target).IsLarge) {
+		u.PassOnParts(u.listUnclaimed(wanted), u.downloads.listTargets())
+	}
+}
+
+// cleanStaging deletes the downloaded parts that no wanted file can use.
 func (u *update) cleanStaging(wanted []names.Path) {
-	var keep []*placing.Target
-	for j := range u.downloads.jobs {
-		keep = slices.AppendSeq(keep, maps.Keys(j.paths))
-	}
-	for _, p := range wanted {
-		if v := u.state.Get(p); index.IsFile(v.ID) && v.ID != u.state.Here.Get(p).ID && !u.downloads.has(p, v.ID) {
-			keep = append(keep, &placing.Target{Local: u.state.FindLocalPath(p), Entry: names.Entry{ID: v.ID, Size: v.Size}})
-		}
-	}
+	keep := append(u.downloads.listTargets(), u.listUnclaimed(wanted)...)
 	if len(keep) > 0 || len(u.downloads.jobs) == 0 {
 		u.CleanStaging(keep) // ignore the error: the next update tries again
 	}
+}
+
+// listUnclaimed returns the wanted files that this disk lacks, and that no job downloads.
+func (u *update) listUnclaimed(wanted []names.Path) (targets []*placing.Target) {
+	for _, p := range wanted {
+		if v := u.state.Get(p); index.IsFile(v.ID) && v.ID != u.state.Here.Get(p).ID && !u.downloads.has(p, v.ID) {
+			targets = append(targets, &placing.Target{Local: u.state.FindLocalPath(p), Entry: names.Entry{ID: v.ID, Size: v.Size}})
+		}
+	}
+	return targets
 }

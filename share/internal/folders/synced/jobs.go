@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/folders/placing"
-	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/problems"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
@@ -31,10 +31,9 @@ type jobList struct {
 	results  map[bool]chan jobResult // by jobKind.many; capacity 1, so that jobs wait for a busy loop
 	running  sync.WaitGroup
 
-	resumes  map[names.Path]content.ID      // the files that had to wait, or whose job was cancelled because of another file
-	begun    map[content.ID]*placing.Target // the large files of cancelled jobs; they may be wanted at other paths now
-	failed   map[names.Path]content.ID      // they are not tried again until retryAt, or until a device has news
-	problems map[string]report.Problem      // of those, by Problem.Path; the others were on no device that is online
+	resumes  map[names.Path]content.ID // the files that had to wait, or whose job was cancelled because of another file
+	failed   map[names.Path]content.ID // they are not tried again until retryAt, or until a device has news
+	problems map[string]report.Problem // of those, by Problem.Path; the others were on no device that is online
 	retryAt  time.Time
 	pause    time.Duration
 }
@@ -68,14 +67,22 @@ type jobResult struct {
 func newJobList() *jobList {
 	return &jobList{jobs: map[*job]bool{}, byPath: map[names.Path]claim{}, builders: map[string]*job{},
 		results: map[bool]chan jobResult{false: make(chan jobResult, 1), true: make(chan jobResult, 1)},
-		resumes: map[names.Path]content.ID{}, begun: map[content.ID]*placing.Target{},
-		failed: map[names.Path]content.ID{}, problems: map[string]report.Problem{}}
+		resumes: map[names.Path]content.ID{},
+		failed:  map[names.Path]content.ID{}, problems: map[string]report.Problem{}}
 }
 
 // has reports whether a job downloads this content for p.
 func (l *jobList) has(p names.Path, id content.ID) bool {
 	c, claimed := l.byPath[p]
 	return claimed && c.target.Entry.ID == id
+}
+
+// listTargets returns the files that the jobs have not handed over.
+func (l *jobList) listTargets() (targets []*placing.Target) {
+	for j := range l.jobs {
+		targets = slices.AppendSeq(targets, maps.Keys(j.paths))
+	}
+	return targets
 }
 
 // forgetFailures lets all files be tried again at once.
@@ -125,7 +132,7 @@ func (l *jobList) scheduleRetry() {
 }
 
 // noteEnd records why a job has not saved all of its files.
-func (l *jobList) noteEnd(r jobResult, wanted *index.Index) {
+func (l *jobList) noteEnd(r jobResult) {
 	j := r.job
 	j.cancel()
 	j.seeding.End()
@@ -141,9 +148,6 @@ func (l *jobList) noteEnd(r jobResult, wanted *index.Index) {
 		l.release(j, t)
 		if j.cancelled {
 			l.resumes[p] = t.Entry.ID
-			if wanted.Get(p).ID.IsZero() {
-				l.begun[t.Entry.ID] = t
-			}
 		} else if !j.retry {
 			l.failed[p] = t.Entry.ID
 			l.scheduleRetry()

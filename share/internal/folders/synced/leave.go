@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/patience"
+	"github.com/p2pshare/p2pshare/share/internal/folders/placing"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/state"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -17,8 +18,8 @@ import (
 const leaveMax = 3 * time.Second
 
 // Stop stops syncing the folder at dir. Its files and old versions stay, and so does its journal, so that deleted files
-// do not come back if it joins again. The devices that can be reached now learn that this one has
-// left, and tell the others.
+// do not come back if it joins again. Its unfinished downloads are deleted. The devices that can be reached now learn that this
+// one has left, and tell the others.
 func (s *Syncer) Stop(ctx context.Context, dir string) (report.Synced, error) {
 	s.editing.Lock()
 	defer s.editing.Unlock()
@@ -27,6 +28,9 @@ func (s *Syncer) Stop(ctx context.Context, dir string) (report.Synced, error) {
 			return u.describe(), err
 		}
 		s.removeJournalInHome(u.id)
+		if u.Dir != u.path { // otherwise the folder's path is unknown
+			s.deleteParts(dir)
+		}
 		return u.describe(), s.forgetFolder(u.id, dir)
 	}
 	f, err := s.findByDir(dir)
@@ -38,12 +42,19 @@ func (s *Syncer) Stop(ctx context.Context, dir string) (report.Synced, error) {
 		return last, err
 	}
 	s.removeFolder(f)
+	s.deleteParts(f.dir)
 	f.endInvitations(ctx)
 	f.exchange.leaveAndTellDevices(ctx)
 	if last.Err == errStoredByLater || !f.lacksOwnJournal() {
 		s.removeJournalInHome(f.id)
 	}
 	return last, s.forgetFolder(f.id, f.dir)
+}
+
+func (s *Syncer) deleteParts(dir string) {
+	if err := placing.DeleteParts(dir); err != nil {
+		s.Log.Warn("deleting unfinished downloads failed", "dir", dir, "err", err)
+	}
 }
 
 // lacksOwnJournal reports whether the folder has files but no journal, as after a full disk. The journal in the data directory must

@@ -166,6 +166,58 @@ func TestFollowResumesASlowFileThatWasRenamed(t *testing.T) {
 	})
 }
 
+// The update itself downloads the film, because no later change has overtaken it.
+func TestFollowResumesAFileThatWasRenamedAndEdited(t *testing.T) {
+	simulateFollowing(t, func(t *testing.T, f *slowFollowing) {
+		release := f.ann.HoldUploads(len(f.film) * 3 / 4)
+		f.write("film.mp4", f.film)
+		f.publish()
+		f.await("most of the film", func() bool { return f.countReceived() >= 8*content.GroupSize })
+		copy(f.film, "a new title")
+		f.write("holiday.mp4", f.film)
+		f.must(os.Remove(f.original("film.mp4")), os.Remove(f.original("removed")))
+		f.publish()
+		f.await("the deletion", func() bool { return f.lacks("removed") })
+		release()
+		f.awaitCurrent()
+		if !f.has("holiday.mp4", f.film) {
+			t.Error("the film is not saved under its new name")
+		}
+		f.checkFilmCameOnce()
+	})
+}
+
+func TestUnfollowDeletesTheParts(t *testing.T) {
+	simulateFollowing(t, func(t *testing.T, f *slowFollowing) {
+		f.holdFilm()
+		_, err := f.bob.Lib.Unfollow(f.copyOf(""))
+		f.must(err)
+		if !f.lacks(disk.OldDir+"/.new") || !f.has("a", []byte("a")) {
+			t.Error("downloaded data is left over, or a saved file is gone")
+		}
+	})
+}
+
+func TestUnfollowDeletesThePartsOfAFirstUpdate(t *testing.T) {
+	simulateFollowing(t, func(t *testing.T, f *slowFollowing) {
+		_, err := f.bob.Lib.Unfollow(f.copyOf(""))
+		f.must(err, os.RemoveAll(f.copyOf("")))
+		f.ann.HoldUploads(len(f.film) / 2)
+		f.write("film.mp4", f.film)
+		f.publish()
+		what := share.What{Name: "photos", Publisher: f.ann.ID()}
+		_, err = f.bob.Lib.Follow(t.Context(), what, f.copyOf(""), share.FollowOptions{Peers: []peer.AddrInfo{f.ann.AddrInfo()}, Detached: true})
+		f.must(err)
+		f.await("a part of the film", func() bool { return f.countReceived() >= 4*content.GroupSize })
+
+		_, err = f.bob.Lib.Unfollow(f.copyOf(""))
+		f.must(err)
+		if !f.lacks(disk.OldDir + "/.new") {
+			t.Error("downloaded data is left over")
+		}
+	})
+}
+
 func TestFollowGivesUpASlowFileThatWasRemoved(t *testing.T) {
 	simulateFollowing(t, func(t *testing.T, f *slowFollowing) {
 		f.holdFilm()
