@@ -39,7 +39,9 @@ type StayRequest struct {
 	Command string `json:"command,omitempty" older:"omit"`
 	// true: the shares of the command stay on the local network, because they did so with its earlier peer
 	Nearby bool `json:"nearby,omitempty" older:"omit"`
-	// the commands that have run beside this one at its earlier peers, separated by spaces; it does not resume their shares
+	// true: of the commands that have ended, serve only the shares of those that have not run beside this one
+	OnlyEarlier bool `json:"only_earlier,omitempty" older:"omit"`
+	// with only_earlier: the commands that have run beside this one at its earlier peers, separated by spaces
 	Beside string `json:"beside,omitempty" older:"omit"`
 }
 
@@ -112,7 +114,7 @@ type stayRequests struct {
 	ended []share.Upload // guarded by mu: the latest uploads that have ended, because the library returns each only once
 	count int            // guarded by mu: the number of uploads that have ever been in ended
 
-	beside map[*StayRequest][]string // guarded by mu: for each open request that resumes shares, the commands that have run beside it
+	beside map[*StayRequest][]string // guarded by mu: for each open request that resumes shares, the commands that it leaves out
 
 	changed chans.Bell // rings when open has changed
 }
@@ -205,9 +207,10 @@ func (s *Server) changeStays(change func([]*StayRequest) []*StayRequest) {
 	}
 }
 
-func isSharing(req *StayRequest) bool   { return req.Shares }
-func isResuming(req *StayRequest) bool  { return req.Shares && req.Command == "" }
-func isPassingOn(req *StayRequest) bool { return req.PassesOn }
+func isSharing(req *StayRequest) bool     { return req.Shares }
+func isResuming(req *StayRequest) bool    { return req.Shares && req.Command == "" }
+func isResumingAll(req *StayRequest) bool { return isResuming(req) && !req.OnlyEarlier }
+func isPassingOn(req *StayRequest) bool   { return req.PassesOn }
 
 // noteCommandsBeside brings st.beside up to date with the open requests. The caller holds mu.
 func (st *stayRequests) noteCommandsBeside() {
@@ -221,7 +224,8 @@ func (st *stayRequests) noteCommandsBeside() {
 			commands = strings.Fields(req.Beside)
 		}
 		for _, other := range st.open {
-			if other.Shares && other.Command != "" && !slices.Contains(commands, other.Command) {
+			isAdd := other.Shares && other.Command != ""
+			if req.OnlyEarlier && isAdd && !slices.Contains(commands, other.Command) {
 				commands = append(commands, other.Command)
 			}
 		}
@@ -316,11 +320,14 @@ func (s *Server) streamStayEvents(ctx context.Context, req *StayRequest, out *ap
 		})
 	}
 
+	resumesThis := isResuming
+	if req.Command != "" {
+		resumesThis = isResumingAll
+	}
 	known := len(strings.Fields(req.Beside))
 	for range retry.OnChange(ctx, s.stays.changed.Next) {
 		beside := s.stays.listBeside(req)
-		now := &Staying{Sharers: s.stays.countOpen(isSharing), Nearby: req.Nearby}
-		now.Resumes = req.Command == "" && s.stays.countOpen(isResuming) > 0
+		now := &Staying{Sharers: s.stays.countOpen(isSharing), Resumes: s.stays.countOpen(resumesThis) > 0, Nearby: req.Nearby}
 		if len(beside) > known {
 			now.Beside = strings.Join(beside[known:], " ")
 			known = len(beside)

@@ -29,7 +29,7 @@ type Session struct {
 	Own *OwnPeer
 	// Settings are those of the command, and those that its peer has inherited.
 	Settings *config.Settings
-	// OutlivesCommand is true if ui continues to serve what the command adds. Only the peer of an earlier release does that.
+	// OutlivesCommand is true if ui continues to serve what the command adds. Only earlier releases do that.
 	OutlivesCommand bool
 
 	ipfsObstacle error // why the peer must not join the IPFS network for this command; see config.Settings.FindIPFSObstacle

@@ -81,7 +81,7 @@ func (f *uiFlags) run(con *console.Console, cmd *cobra.Command, args []string) e
 }
 
 func runUI(con *console.Console, cmd *cobra.Command, browser bool) error {
-	request := control.StayRequest{Activity: "running the web interface"}
+	request := control.StayRequest{Activity: "running the web interface", OnlyEarlier: true}
 	return connect.RunWithRestarts(con, cmd, func(ctx context.Context, s *config.Settings, again bool) (up bool, err error) {
 		c := &connect.StayingCommand{
 			Need:    connect.NeedSharing,

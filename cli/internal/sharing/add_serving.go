@@ -234,7 +234,7 @@ func noteSharesRemain(con *console.Console, last control.Staying, name share.Nam
 			rm = "-- " + rm
 		}
 	}
-	if last.Resumes { // an earlier release runs the peer
+	if last.Resumes { // ui or its peer is of an earlier release
 		con.PrintNote("p2pshare ui still shares %s; p2pshare rm %s stops that", what, rm)
 		return
 	}
