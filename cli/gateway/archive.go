@@ -30,8 +30,8 @@ type archiveItem struct {
 	// under is the item's name in the archive. If it is empty, the entries of a directory are at the top
 	// level of the archive.
 	under string
-	// only has the names of the wanted entries of a directory. If it is nil, all are wanted.
-	only map[string]bool
+	// only has the wanted entries of a directory.
+	only pickedPaths
 }
 
 type archiveEntry struct {
@@ -199,10 +199,10 @@ func (g *Gateway) yieldItemEntries(r *http.Request, c archiveItem, o share.OpenO
 		return false
 	}
 	for e, err := range g.cfg.Library.ReadMeant(r.Context(), m, o) {
-		inside := relativeTo(m.Path, e.Path)
-		if child, _, _ := strings.Cut(inside, "/"); err == nil && c.only != nil && !c.only[child] {
+		if err == nil && !c.only.includes(e.Path) {
 			continue
 		}
+		inside := relativeTo(m.Path, e.Path)
 		if c.under != "" {
 			inside = c.under + "/" + inside
 		}

@@ -3,7 +3,7 @@
 //
 //	GET /b3/HASH                a file, or the listing of a directory
 //	GET /b3/HASH?path=a/b.txt   a file in a directory; also as /b3/HASH/a/b.txt
-//	GET /b3/HASH?format=zip     a directory as a ZIP archive; with &pick=0.4.7, only these of its entries
+//	GET /b3/HASH?format=zip     a directory as a ZIP archive; with &pick=0.4.7/2, only these of its entries
 //	GET …?format=thumbnail      a picture as a small JPEG file
 //	GET /name/NAME              a file or directory by its name, as in p2pshare get: ann/report.pdf
 //	/dav/…                      a read-only WebDAV tree: see drive.go
@@ -250,7 +250,7 @@ func (g *Gateway) serveContent(w http.ResponseWriter, r *http.Request, m share.M
 	case m.Kind != share.KindDir:
 		return g.serveFile(w, r, m, o)
 	case r.URL.Query().Get("format") == "zip":
-		only, err := g.pickChildren(r, m, o)
+		only, err := g.pickPaths(r, m, o)
 		if err != nil {
 			return err
 		}

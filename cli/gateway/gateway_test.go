@@ -262,6 +262,26 @@ func TestGatewayShowsAndArchivesDirectories(t *testing.T) {
 			t.Errorf("%s in the archive: %d bytes, %v", f.Name, len(got), err)
 		}
 	}
+
+	picks := map[string]string{ // an empty result is a refusal
+		"0.1/1": "<b>bold.txt sub/one.bin", "1/0/0": "sub/deep/two.txt", "1/1.1": "sub/deep/two.txt sub/one.bin",
+		"0/0&path=sub": "deep/two.txt", "0/0": "", "1/2": "", "1/x": "", "/0": "", "": "",
+	}
+	for pick, want := range picks {
+		resp, body, err := p.get(t, "GET", "/b3/"+s.ID.Hex()+"?format=zip&pick="+pick)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var names []string
+		if archive, err := zip.NewReader(bytes.NewReader(body), int64(len(body))); err == nil {
+			for _, f := range archive.File {
+				names = append(names, f.Name)
+			}
+		}
+		if got := strings.Join(names, " "); got != want || (resp.StatusCode == 400) != (want == "") {
+			t.Errorf("pick=%s: %s with %q, want %q", pick, resp.Status, got, want)
+		}
+	}
 }
 
 func TestGatewayServesManyRangesAndSlowClientsAtOnce(t *testing.T) {

@@ -1,12 +1,15 @@
 package gateway
 
 import (
+	"context"
 	"crypto/rand"
 	_ "embed"
 	"html/template"
 	"io/fs"
 	"net/http"
 	"net/url"
+	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -139,26 +142,80 @@ func errBadPick() error {
 
 func describeVersion(m share.Meant) string { return m.ID.Hex()[:16] }
 
-// pickChildren returns the names of the picked entries of a directory, or nil if the request picks none.
-func (g *Gateway) pickChildren(r *http.Request, m share.Meant, o share.OpenOptions) (map[string]bool, error) {
-	picks, err := ParsePicks(r)
-	if len(picks) == 0 {
-		return nil, err
+// pickedPaths has the wanted files and directories of a directory, by their paths in its listing. If it is nil, all are wanted.
+type pickedPaths map[share.Path]bool
+
+// includes reports whether an entry, or a directory above it, is wanted.
+func (picked pickedPaths) includes(entry share.Path) bool {
+	for p := string(entry); p != path.Dir(p); p = path.Dir(p) {
+		if picked[share.Path(p)] {
+			return true
+		}
+	}
+	return picked == nil
+}
+
+// pickPaths returns the picked entries of a directory. A pick such as 2/0 means the first entry of its third entry.
+func (g *Gateway) pickPaths(r *http.Request, m share.Meant, o share.OpenOptions) (pickedPaths, error) {
+	lists := r.URL.Query()["pick"]
+	if len(lists) == 0 {
+		return nil, nil
 	}
 	if shown := r.URL.Query().Get("version"); shown != "" && shown != describeVersion(m) {
 		return nil, fault.Errorf(fault.NotFound, "the folder has changed: reload its page, and choose again")
 	}
-	names := map[string]bool{}
+
+	picked := pickedPaths{}
+	picks := strings.Split(strings.Join(lists, "."), ".")
+	return picked, g.addPicks(r.Context(), picked, picks, m, o)
+}
+
+// addPicks adds the entries of the directory m that picks refer to.
+func (g *Gateway) addPicks(ctx context.Context, picked pickedPaths, picks []string, m share.Meant, o share.OpenOptions) error {
+	inside := map[int][]string{} // for each position, the picks inside that entry; "" is the whole entry
+	for _, pick := range picks {
+		first, rest, _ := strings.Cut(pick, "/")
+		position, err := strconv.Atoi(first)
+		if err != nil {
+			return errBadPick()
+		}
+		inside[position] = append(inside[position], rest)
+	}
+
+	children, err := g.findChildren(ctx, m, o, inside)
+	if err != nil {
+		return err
+	}
+	for position, child := range children {
+		if slices.Contains(inside[position], "") {
+			picked[child.path] = true
+			continue
+		}
+		if !child.dir {
+			return errBadPick()
+		}
+		subdir := m
+		subdir.Path = child.path
+		if err := g.addPicks(ctx, picked, inside[position], subdir, o); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// findChildren returns the entries of a directory at the positions that are keys of wanted.
+func (g *Gateway) findChildren(ctx context.Context, m share.Meant, o share.OpenOptions, wanted map[int][]string) (map[int]dirRow, error) {
+	children := map[int]dirRow{}
 	position := 0
-	err = forEachChild(g.cfg.Library.ReadChildren(r.Context(), m, o), m.Path, func(e dirRow) bool {
-		if picks[position] {
-			names[e.name] = true
+	err := forEachChild(g.cfg.Library.ReadChildren(ctx, m, o), m.Path, func(child dirRow) bool {
+		if wanted[position] != nil {
+			children[position] = child
 		}
 		position++
-		return len(names) < len(picks)
+		return len(children) < len(wanted)
 	})
-	if err == nil && len(names) < len(picks) {
+	if err == nil && len(children) < len(wanted) {
 		err = errBadPick()
 	}
-	return names, err
+	return children, err
 }
