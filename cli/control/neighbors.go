@@ -84,8 +84,8 @@ const (
 	browseParallel = 16
 	// firstMax is how many of a neighbor's shares are listed.
 	firstMax = 20
-	// deviceSharesMax is how many are listed if the user asks for one device.
-	deviceSharesMax = 1000
+	// deviceSharesMax is how many are listed if the user asks for one device. The protocol allows no more.
+	deviceSharesMax = 10_000
 )
 
 // listNeighbors answers GET /neighbors with the peers on the local network and their shares. With watch=true
@@ -184,9 +184,15 @@ func (n *Neighbor) setShares(shared share.Shared, err error) {
 		n.Problem, n.ProblemKey = neighborProblemText(err)
 	}
 	n.Shares = shared.Total
+	n.First = describeShares(shared)
+}
+
+func describeShares(shared share.Shared) []Shared {
+	shares := []Shared{}
 	for _, sh := range shared.First {
-		n.First = append(n.First, Shared{Name: string(sh.Name), ID: sh.ID, Kind: sh.Kind, Size: report.SizeWithLinks(sh.Size, sh.LinkedSize), Note: sh.Note, Publisher: sh.Publisher, Watched: sh.Watched})
+		shares = append(shares, Shared{Name: string(sh.Name), ID: sh.ID, Kind: sh.Kind, Size: report.SizeWithLinks(sh.Size, sh.LinkedSize), Note: sh.Note, Publisher: sh.Publisher, Watched: sh.Watched})
 	}
+	return shares
 }
 
 func lanError(err error) *fault.Error {
@@ -417,10 +423,7 @@ func (s *Server) listDeviceOrFail(ctx context.Context, out *api.Stream, what sha
 	if err != nil {
 		return err
 	}
-	shared, err := s.cfg.Library.SharesOf(ctx, peer.AddrInfo{ID: device}, deviceSharesMax)
-	if errors.Is(err, share.ErrUnreachable) {
-		return fault.Errorf(fault.Unreachable, "the device %s does not answer", name).WithHint("try again when it is online")
-	}
+	shared, err := s.fetchDeviceShares(ctx, device, name)
 	if err != nil {
 		return err
 	}
@@ -436,8 +439,55 @@ func (s *Server) listDeviceOrFail(ctx context.Context, out *api.Stream, what sha
 		lines = append(lines, &Listed{Name: string(one.Name), ID: one.ID, Kind: one.Kind, Size: one.Size, Path: string(one.Name), State: stateRemote, Note: one.Note})
 	}
 	lines[0].Assumed = assumed
-	s.cfg.Library.RememberSeen(shared.First)
 	return api.SendLines(out, lines)
+}
+
+// DeviceShares is the answer of GET /device/shares.
+type DeviceShares struct {
+	Shares []Shared `json:"shares"`         // the shares that the device lists for this peer, the newest first
+	More   bool     `json:"more,omitempty"` // true: it has older ones, which exceed the limit of 10,000
+}
+
+// listDeviceShares answers GET /device/shares. Unlike GET /entries, it never takes the device for a share of the same name.
+func (s *Server) listDeviceShares(r *http.Request) (*DeviceShares, error) {
+	trust, err := s.cfg.Library.Trust()
+	if err != nil {
+		return nil, err
+	}
+	device, err := trust.ParsePublisher(r.URL.Query().Get("peer"))
+	if err != nil {
+		return nil, err
+	}
+
+	shared, err := s.fetchDeviceShares(r.Context(), device, share.ShortPeer(device))
+	if err != nil {
+		return nil, err
+	}
+	return &DeviceShares{Shares: describeShares(shared), More: shared.More}, nil
+}
+
+// fetchDeviceShares asks a device for all its shares, which the user is about to see. Errors call the device name.
+func (s *Server) fetchDeviceShares(ctx context.Context, device peer.ID, name string) (share.Shared, error) {
+	shared, err := s.cfg.Library.SharesOf(ctx, s.findNeighborAddrs(device), deviceSharesMax)
+	if errors.Is(err, share.ErrUnreachable) {
+		silent := fault.Errorf(fault.Unreachable, "the device %s does not answer", name).WithKey("device.no_answer", nil)
+		return share.Shared{}, silent.WithHint("try again when it is online")
+	}
+	if err != nil {
+		return share.Shared{}, err
+	}
+	s.cfg.Library.RememberSeen(shared.First)
+	return shared, nil
+}
+
+// findNeighborAddrs returns a device with the addresses that it announces on the local network, if it is a neighbor.
+func (s *Server) findNeighborAddrs(device peer.ID) peer.AddrInfo {
+	for _, n := range s.cfg.Node.Neighbors() {
+		if n.ID == device {
+			return peer.AddrInfo{ID: device, Addrs: n.Addrs}
+		}
+	}
+	return peer.AddrInfo{ID: device}
 }
 
 func neighborProblemText(err error) (problem, key string) {

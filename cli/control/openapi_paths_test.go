@@ -209,6 +209,8 @@ var describedOperations = map[string]describedOperation{
 		body: StopRequest{}, answer: Restarting{}, lines: []any{Restarting{}}},
 	"POST " + pathQuit:   {id: "quit", tag: "peer", about: "Stop this peer.", body: StopRequest{}, answer: Quitting{}, lines: []any{Quitting{}}},
 	"GET " + pathAnswers: {id: "getAnswers", tag: "peer", about: "Report who can reach this peer now, and how much space its disk has.", answer: Answers{}},
+	"GET " + pathDevice + "/shares": {id: "getDeviceShares", tag: "peer", about: "Ask another peer for all its shares.",
+		params: []object{needed(query("peer", "string", "peer ID or petname"))}, answer: DeviceShares{}},
 	"GET " + pathDevice: {id: "getDevice", tag: "peer", about: "Return the four words and the names of a peer.",
 		params: []object{query("peer", "string", "peer ID or petname; left out: this peer"), query("name", "string", "name that the peer gives itself; left out: its name on the local network")},
 		answer: Device{}},

@@ -194,6 +194,12 @@ func (l *live) devices(t *testing.T) {
 	if !his.Self || seen.Self || len(his.Words) != 4 || !slices.Equal(his.Words, seen.Words) || seen.Suggested != "Bob's-PC" {
 		t.Errorf("bob shows %+v, and ann %+v", his, seen)
 	}
+	shares := askAnn[DeviceShares](l, pathDevice+"/shares?peer="+bob, 200, nil)
+	asked := must(l.ann.lib.SharesOf(ctx, l.bob.node.AddrInfo(), 100))(t)
+	if len(shares.Shares) != asked.Total || shares.More {
+		t.Errorf("bob's shares are %+v, want %+v", shares, asked)
+	}
+	l.wantKind(t, "", pathDevice+"/shares?peer=nobody", 400, nil)
 	friends := share.Trust{Friends: []share.Friend{{Name: "bob"}, {Name: "bob-2"}}}
 	for name, want := range map[string]share.Petname{"Bob": "Bob-3", "b\u043eb": "b\u043eb-3", "a@b.local": "a-b", "\u202e": "", "": "", bob: ""} {
 		if got := aliases.SuggestPetname(friends, name); got != want {
