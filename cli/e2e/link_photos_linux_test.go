@@ -68,6 +68,20 @@ func TestLinkPageShowsPhotos(t *testing.T) {
 		t.Errorf("send: exit %d: %v", code, events)
 	}
 
+	sendAndOpen(writeCourse(t, ann))
+	awaitSender(b, "the course", rowOf("week2"))
+	tickBothSlides(b)
+	archives := t.TempDir()
+	b.SaveTo(archives)
+	click(b, "Download 2")
+	lab.AwaitDownload(t, b)
+	saved, _ := filepath.Glob(filepath.Join(archives, "*.zip")) // the pattern is valid
+	if len(saved) != 1 {
+		t.Fatalf("files of two folders were saved as %q, want one archive", saved)
+	}
+	unzip(t, saved[0], filepath.Join(archives, "Course"))
+	awaitSavedFiles(t, filepath.Join(ann.Dir, "Course"), filepath.Join(archives, "Course"), bothSlides...)
+
 	if err := syscall.Mkfifo(filepath.Join(photos, "pipe"), 0o644); err != nil {
 		t.Fatal(err)
 	}

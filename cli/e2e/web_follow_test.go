@@ -40,11 +40,14 @@ func TestPageKeepsFolderUpToDate(t *testing.T) {
 	here.Must(t, "add", trip)
 	ann.Must(t, "get", "--serve", "1s", "trip")
 	b.Run(`location.hash = 'lan'`)
-	b.Await("her copy", `document.querySelector('#people-list [aria-label="Receive trip from Ann\'s laptop"]')`)
-	if b.Text(`String(document.querySelector('#people-list [aria-label="Keep up to date: trip"]'))`) != "null" {
+	openShares(b, "Ann's laptop", 2)
+	openFolder(b, "trip")
+	if b.Text(`String(document.querySelector('[aria-label^="Keep up to date"]'))`) != "null" {
 		t.Error("the user could follow his own folder")
 	}
-	b.Enter(`#people-list [aria-label="Keep up to date: photos"]`)
+	leaveFolder(b)
+	openFolder(b, "photos")
+	b.Enter(`#dialog [aria-label="Keep up to date: photos"]`)
 	shows("up to date", "shared by Ann's laptop · 5 files · 4.9 KiB")
 	followed := filepath.Join(here.Dir, "p2pshare", "photos (2)")
 	lab.CheckSameFile(t, filepath.Join(photos, "a.jpg"), filepath.Join(followed, "a.jpg"))

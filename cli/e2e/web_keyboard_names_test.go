@@ -49,16 +49,17 @@ func TestNamesByKeyboard(t *testing.T) {
 	setScreen(b, 1280, 720, false, "light")
 	openWeb(t, b, here)
 	openPlace(b, "people")
-	b.Await("both", `document.querySelectorAll('#people-list .inner li').length === 2`)
+	b.Await("both", `[...document.querySelectorAll('#people-list .meta')].filter(e => e.textContent.endsWith('· 1 share')).length === 2`)
 
 	lab.WriteRandom(t, filepath.Join(ann.Dir, "papers", "a.txt"), 1000, "a")
 	ann.Must(t, "add", filepath.Join(ann.Dir, "papers"))
-	b.Enter(`[aria-label="Look inside papers"]`)
+	openShares(b, "Ann", 2)
+	b.Enter(".fv-open")
 	b.Await("what is inside", `document.querySelector('dialog[open] .fv-list bdi')?.textContent === 'a.txt'`)
-	b.Press("Escape")
-	if b.Text(`String(document.querySelector('[aria-label="Keep up to date: papers"]').hidden)`) != "true" {
-		t.Error("a folder that never changes can be changes are shared")
+	if b.Text(`String(document.querySelector('[aria-label^="Keep up to date"]'))`) != "null" {
+		t.Error("a folder that never changes can be kept up to date")
 	}
+	b.Press("Escape")
 
 	// Choose one of two files.
 	openPlace(b, "send")

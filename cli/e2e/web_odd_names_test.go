@@ -59,9 +59,13 @@ func TestPageShowsOddNames(t *testing.T) {
 
 	b.Run(`location.hash = 'lan'`)
 	b.Await("the neighbors", `document.querySelectorAll('#people-list > li').length === 2`)
-	b.Await("the first of its shares", `document.querySelectorAll('#people-list .inner li').length === 5`)
-	b.Run(`[...document.querySelectorAll('#people-list button')].find(e => /^Show 4 more/.test(e.textContent)).click()`)
-	b.Await("all names", same("#people-list .inner bdi"))
+	b.Await("its number of shares", `/9 shares/.test(document.getElementById('people-list').textContent)`)
+	b.Enter(`#people-list [aria-label^="See shares"][aria-label*="gnp"]`)
+	b.Await("all names", same("#dialog .fv li bdi"))
+	b.Await("its name", `document.getElementById('dialog-h').textContent === 'م\\u{202e}gnp.exe <b>'`)
+	checkNamesAreText(b)
+	checkAllLooks(b, "odd-device")
+	b.Press("Escape")
 	if got := b.Text(`[...document.querySelectorAll('#people-list h3 bdi')].map(e => e.textContent).sort().join('\n')`); got != "refused\n\u2068م\\u{202e}gnp.exe <b>\u2069" {
 		t.Errorf("the neighbors call themselves\n%s", got)
 	}
@@ -115,13 +119,13 @@ func TestLinkInChromium(t *testing.T) {
 // direction of the text next to it.
 func checkNamesAreText(b *lab.Chromium) {
 	b.T.Helper()
-	if got := b.Text(`[...document.querySelectorAll('main :is(script, b, h1:not([id])), main img, dialog b, a[href^="javascript:"]')].map(e => e.outerHTML).join()`); got != "" {
+	if got := b.Text(`[...document.querySelectorAll('main :is(script, b, h1:not([id])), main img, dialog :is(script, b, img), a[href^="javascript:"]')].map(e => e.outerHTML).join()`); got != "" {
 		b.T.Errorf("hostile text became %s", got)
 	}
-	if got := b.Text(`[...document.querySelectorAll('#shares-list h3, #people-list h3')].filter(e => getComputedStyle(e).overflow !== 'clip').map(e => e.outerHTML).join()`); got != "" {
+	if got := b.Text(`[...document.querySelectorAll('#shares-list h3, #people-list h3, .fv-list bdi, .fv .note')].filter(e => getComputedStyle(e).overflow !== 'clip').map(e => e.outerHTML).join()`); got != "" {
 		b.T.Errorf("names can be drawn over others: %s", got)
 	}
-	if got := b.Text(`[...document.querySelectorAll('main :is(h3, li, .text)')].filter(e => e.checkVisibility() && getComputedStyle(e).direction !== 'ltr').map(e => e.outerHTML).join()`); got != "" {
+	if got := b.Text(`[...document.querySelectorAll(':is(main, dialog) :is(h3, li, .text)')].filter(e => e.checkVisibility() && getComputedStyle(e).direction !== 'ltr').map(e => e.outerHTML).join()`); got != "" {
 		b.T.Errorf("names turn what is beside them: %s", got)
 	}
 }

@@ -98,7 +98,7 @@ func TestGuestPicksPhotos(t *testing.T) {
 	for i, kind := range []string{"touchStart", "touchMove", "touchEnd"} {
 		b.Must("Input.dispatchTouchEvent", lab.Event{"type": kind, "touchPoints": []lab.Event{{"x": 600 - 100*i, "y": 300}}}, nil)
 	}
-	b.Await("the next photo after a swipe", `document.querySelector('.fv-top span').textContent === '7 of 40'`)
+	b.Await("the next photo after a swipe", `document.querySelector('.fv-top p > span').textContent === '7 of 40'`)
 	checkAllLooks(b, "photos-viewer")
 	b.Press("Escape")
 	awaitFocusOnPhoto(b, 7)
@@ -165,7 +165,9 @@ func TestNeighborPicksPhotos(t *testing.T) {
 	setScreen(b, 1280, 720, false, "light")
 	openWeb(t, b, bob)
 	openPlace(b, "people")
-	b.Enter(`[aria-label="Look inside Holiday"]`)
+	openShares(b, "ann", 1)
+	openFolder(b, "Holiday")
+	b.Run(`document.getElementById('dialog-h').focus()`) // tickFive begins before the list
 	tickFive(b)
 	checkAllLooks(b, "photos-neighbor")
 	downloadFive(filepath.Join(saved, "Holiday"))

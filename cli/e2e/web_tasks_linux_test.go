@@ -298,12 +298,17 @@ func (w *household) shareFiles(t *testing.T) {
 	}
 }
 
-func (w *household) findAndPlay(*testing.T) {
+func (w *household) findAndPlay(t *testing.T) {
 	w.bob.press("People")
-	w.bob.sees("birthday.webm")
-	w.bob.sees("Recipes")
-	w.bob.misses("diary.txt")
 	w.bob.check("people")
+	w.bob.findShare("Recipes")
+	w.bob.sees("birthday.webm")
+	if w.b.Text(`String(!!`+rowOf("diary.txt")+`)`) != "false" {
+		t.Error("an unlisted share is listed")
+	}
+	w.bob.check("device")
+	w.bob.press("Close")
+	w.bob.misses("diary.txt")
 	w.bob.press("Send and receive")
 	w.bob.fill("Code, link or file name", "birthday")
 	w.bob.press("Receive")
@@ -317,12 +322,14 @@ func (w *household) findAndPlay(*testing.T) {
 }
 
 func (w *household) openPDF(*testing.T) {
-	w.bob.press("People")
-	w.bob.at("menu.pdf").open("Open", func() { w.b.Await("the PDF in a tab", `document.contentType === 'application/pdf'`) })
+	w.bob.findShare("menu.pdf")
+	w.bob.open("menu.pdf", func() { w.b.Await("the PDF in a tab", `document.contentType === 'application/pdf'`) })
+	w.bob.press("Close")
 }
 
 func (w *household) followFolder(t *testing.T) {
-	w.bob.at("Recipes").press("Keep up to date")
+	w.bob.findShare("Recipes")
+	w.bob.pressAll("Recipes", "Keep up to date")
 	w.bob.at("Recipes").sees("up to date")
 	cake := w.ann.write(t, 1000, "Documents", "Recipes", "cake.txt")
 	w.bob.at("Recipes").seesMatch(`· 2\sf\w+ ·`)
@@ -336,8 +343,8 @@ func (w *household) limitAccess(t *testing.T) {
 	w.ann.sees("plan.txt")
 	w.ann.press("Choose “{}”")
 	w.ann.at("Project").sees("only for {}")
-	w.bob.press("People")
-	w.bob.at("Project").press("Keep up to date")
+	w.bob.findShare("Project")
+	w.bob.pressAll("Project", "Keep up to date")
 	w.bob.at("Project").seesMatch(`· 1\sf\w+ ·`)
 
 	w.ann.at("Recipes").press("Who can see it…")
@@ -380,8 +387,7 @@ func (w *household) limitSpeed(t *testing.T) {
 
 func (w *household) pauseAndCancel(t *testing.T) {
 	film := w.bob.at("film.mkv")
-	w.bob.press("People")
-	film.press("Receive")
+	w.bob.downloadShare("film.mkv")
 	film.seesAtOnce("Pause")
 	film.seesMatch(`[1-9][\d.,]*\s[KM]i\w \S+ 6[.,]0\sMi`)
 	w.ann.peer.LimitUploads(t, "32K") // the film must outlast the check, also on a busy machine
@@ -410,8 +416,7 @@ func (w *household) fillDisk(t *testing.T) {
 	bob.press("Choose “{}”")
 	bob.sees(stick)
 	bob.hasSetting(t, stick)
-	bob.press("People")
-	bob.at("film.mkv").press("Receive")
+	bob.downloadShare("film.mkv")
 	bob.at("film.mkv").seesAtOnce("Not enough space:*")
 	bob.check("full")
 	if err := os.Remove(filler); err != nil {

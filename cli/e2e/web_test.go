@@ -186,24 +186,28 @@ func TestPageInChromium(t *testing.T) {
 
 	// The list of neighbors must show HTML as text.
 	b.Run(`location.hash = 'lan'`)
-	b.Await("the hostile neighbor", `document.querySelector('#people-list .note')`)
+	const hostileShares = `[...document.querySelectorAll('#people-list [aria-label^="See shares"]')].find(e => !e.ariaLabel.includes('Ann'))`
+	b.Await("the hostile neighbor", hostileShares)
+	b.Run(hostileShares + `.click()`)
+	b.Await("its share", `document.querySelector('#dialog .note')`)
 	want := `<script>alert(2)</script><b>bold</b> \u{1b}[31mred \u{202e}gnp.exe`
-	if got := b.Text(`document.querySelector('#people-list .note').textContent`); got != want {
+	if got := b.Text(`document.querySelector('#dialog .note').textContent`); got != want {
 		t.Errorf("the note is shown as %q, want %q", got, want)
 	}
-	if got := b.Text(`document.querySelector('#people-list .note').parentElement.firstChild.textContent`); got != hostileName {
+	if got := b.Text(`document.querySelector('#dialog .note').parentElement.querySelector('bdi').textContent`); got != hostileName {
 		t.Errorf("the name is shown as %q, want %q", got, hostileName)
 	}
-	if got := b.Text(`String(document.querySelectorAll('main :is(img, script, b, h1:not([id]))').length)`); got != "0" {
+	if got := b.Text(`String(document.querySelectorAll(':is(main, dialog) :is(img, script, b, h1:not([id]))').length)`); got != "0" {
 		t.Errorf("%s elements were made of hostile text", got)
 	}
+	b.Press("Escape")
 	b.Await("Ann", `[...document.querySelectorAll('#people-list h3 bdi')].some(e => e.textContent === "Ann's laptop")`)
 	checkAllLooks(b, "people")
 
 	// Download her film, and check that the progress bar moves.
-	const receiveFilm = `document.querySelector('#people-list [aria-label="Receive film.mkv from Ann\'s laptop"]')`
-	b.Await("her film", receiveFilm)
-	b.Run(receiveFilm + `.click()`)
+	openShares(b, "Ann's laptop", 1)
+	toggleTick(b, "film.mkv")
+	b.Enter(".fv-download")
 	b.Await("the bar to begin", `document.querySelector('#down progress')?.value > 0`)
 	first := b.Text(`String(document.querySelector('#down progress').value)`)
 	b.Await("the bar to move", `document.querySelector('#down progress').value > `+first+` && document.querySelector('#down progress').value < 1`)

@@ -192,6 +192,21 @@ func (u *user) pressAll(english ...string) {
 	}
 }
 
+// findShare opens the shares of the only other device, which must have one of this name.
+func (u *user) findShare(name string) {
+	u.b.T.Helper()
+	u.pressAll("People", "See shares")
+	u.sees(name)
+}
+
+// downloadShare downloads a share of the only other device.
+func (u *user) downloadShare(name string) {
+	u.b.T.Helper()
+	u.findShare(name)
+	u.click("that ticks "+name, rowOf(name)+`?.querySelector('label')`)
+	u.click("that downloads it", `document.querySelector('.fv-download')`)
+}
+
 // fill replaces the text in the field with a label.
 func (u *user) fill(label, text string) {
 	u.b.T.Helper()

@@ -93,42 +93,37 @@ func TestFilmIsStreamed(t *testing.T) {
 	here, ann := lab.NewPeer(t, flags...), lab.NewPeer(t, flags...)
 	film := filepath.Join(ann.Dir, "film.webm")
 	size := makeFilm(t, b, film, filmSeconds)
-	ann.Serve(t, "daemon", "--max-up", fmt.Sprint(size/30))
+	ann.Serve(t, "daemon", "--alias", "ann", "--max-up", fmt.Sprint(size/30))
 	ann.Must(t, "add", film)
 	here.Serve(t, "daemon", "--folder", here.Dir)
 	setScreen(b, 1280, 720, false, "light")
 	openWeb(t, b, here)
 	b.Run(`location.hash = 'lan'`)
-	link := `document.querySelector('#people-list [aria-label="Open film.webm in a new tab"]')`
-	b.Await("the film", link)
-	b.Must("Target.setDiscoverTargets", lab.Event{"discover": true}, nil)
-	b.Run(link + `.click()`)
-	b.InTab(b.AwaitTab(b.Text(link+`.href`)), func() {
-		setScreen(b, 1280, 720, false, "light")
-		b.Await("the film's length", `document.querySelector('video')?.duration === `+fmt.Sprint(filmSeconds))
-		b.Run(`document.querySelector('video').play()`)
-		b.Await("the film to play", `document.querySelector('video').currentTime > 0.5`)
-		const there = 50
-		began := time.Now()
-		// In slow motion, the film does not end while the test stalls.
-		b.Run(fmt.Sprintf(`void Object.assign(document.querySelector('video'), { playbackRate: 0.1, currentTime: %d })`, there))
-		b.Await("what is there", fmt.Sprintf(`!document.querySelector('video').seeking && document.querySelector('video').readyState >= 2 && document.querySelector('video').currentTime >= %d`, there))
-		took := time.Since(began)
-		b.Await("it to go on there", fmt.Sprintf(`document.querySelector('video').currentTime > %d`, there))
-		b.Run(`document.querySelector('video').pause()`)
-		fetched := here.RunPlain(t, "status").Events[0].Number("cache")
-		at := b.Text(`String(Math.floor(document.querySelector('video').currentTime))`)
-		if shown := readShownSecond(b); fmt.Sprint(shown) != at {
-			t.Errorf("at %s s it shows second %d", at, shown)
-		}
-		t.Logf("%.1f MiB, %.1f MiB of it fetched; the part at %d s was there after %s", float64(size)/lab.MiB, float64(fetched)/lab.MiB, there, took)
-		if fetched > size/2 {
-			t.Errorf("%d of %d bytes were fetched to play %s s and seek", fetched, size, at)
-		}
-		if took > 20*time.Second { // everything before that part takes 25 s
-			t.Errorf("the part that was asked for came after %s", took)
-		}
-	})
+	openShares(b, "ann", 1)
+	b.Enter(".fv-open")
+	b.Await("the film's length", `document.querySelector('video')?.duration === `+fmt.Sprint(filmSeconds))
+	b.Run(`document.querySelector('video').play()`)
+	b.Await("the film to play", `document.querySelector('video').currentTime > 0.5`)
+	const there = 50
+	began := time.Now()
+	// In slow motion, the film does not end while the test stalls.
+	b.Run(fmt.Sprintf(`void Object.assign(document.querySelector('video'), { playbackRate: 0.1, currentTime: %d })`, there))
+	b.Await("what is there", fmt.Sprintf(`!document.querySelector('video').seeking && document.querySelector('video').readyState >= 2 && document.querySelector('video').currentTime >= %d`, there))
+	took := time.Since(began)
+	b.Await("it to go on there", fmt.Sprintf(`document.querySelector('video').currentTime > %d`, there))
+	b.Run(`document.querySelector('video').pause()`)
+	fetched := here.RunPlain(t, "status").Events[0].Number("cache")
+	at := b.Text(`String(Math.floor(document.querySelector('video').currentTime))`)
+	if shown := readShownSecond(b); fmt.Sprint(shown) != at {
+		t.Errorf("at %s s it shows second %d", at, shown)
+	}
+	t.Logf("%.1f MiB, %.1f MiB of it fetched; the part at %d s was there after %s", float64(size)/lab.MiB, float64(fetched)/lab.MiB, there, took)
+	if fetched > size/2 {
+		t.Errorf("%d of %d bytes were fetched to play %s s and seek", fetched, size, at)
+	}
+	if took > 20*time.Second { // everything before that part takes 25 s
+		t.Errorf("the part that was asked for came after %s", took)
+	}
 	checkPlaysFromLink(b, ann, film)
 	b.CheckNoProblems()
 }

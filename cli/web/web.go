@@ -7,7 +7,7 @@
 //	            events, dom.js creates elements, and text.js formats sizes and times
 //	session.js  has the key of the login, and computes the passes with which links open files
 //	places.js   switches between the four places. Begin reading them at send.js and receive.js,
-//	            sharing.js, syncing.js and groups.js, people.js, and settings.js
+//	            sharing.js, syncing.js and groups.js, people.js and deviceshares.js, and settings.js
 //	lang.js     selects the language, and loads its texts, which are in cli/language
 //
 // The modules import each other in no circle. If a module must call one that imports it, app.js passes it the function.

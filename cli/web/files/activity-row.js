@@ -3,6 +3,7 @@
 import { describeFiles, findFolderID, isIncoming, isInPlace, makeIcon, makeNote, makeOpener, makeRevealer } from './activity-files.js'
 import { button, h, setChildren, setText } from './dom.js'
 import { makeFold, makeRowIcon } from './fold.js'
+import { makeName } from './folderview-icon.js'
 import { lastName } from './here.js'
 import { locale, t } from './lang.js'
 import { makeMenu } from './menu.js'
@@ -67,7 +68,7 @@ export function makeRow(row, remove) {
     onward = findOnward(row) && makeOnward(findOnward(row))
     fold.toggle.replaceChildren(row.items ? makeIcon(row, row.items[0]) : makeRowIcon('message'))
     text.replaceChildren(
-      h('div', {}, h('h3', { class: 'title', tabindex: -1 }, name), ' ', h('span', { class: 'meta' }, describeAmount(row))),
+      h('div', {}, h('h3', { class: 'title', tabindex: -1 }, row.items?.length === 1 ? makeName(nameRow(row)) : name), ' ', h('span', { class: 'meta' }, describeAmount(row))),
       h('div', {}, h('p', { class: 'result ' + chooseLook(row) }, describeResult(row)), ' ', h('span', { class: 'meta hour' }, formatHour(row.time))))
     setChildren(acts, main, menu)
     setChildren(fold.body, message && messageBox(message), row.items && copier && h('p', { class: 'row' }, copier), ...describeFiles(row),

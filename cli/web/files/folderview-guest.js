@@ -10,14 +10,15 @@ const form = document.getElementById('listing')
 const { archive, version, words, units, partial } = form.dataset
 
 const entries = [...form.querySelectorAll('li')].map(row => ({
-  ...row.dataset, name: row.dataset.name, size: Number(row.dataset.size), position: row.querySelector('input').value, look: row.querySelector('a').href,
+  ...row.dataset, name: row.dataset.name, size: row.dataset.kind === 'dir' ? 0 : Number(row.dataset.size),
+  position: row.querySelector('input').value, look: row.querySelector('a').href,
 }))
 
 /**
  * download saves several entries as one archive, because phones allow only one download for each tap.
  * @type {import('./folderview.js').Options['download']}
  */
-function download(chosen, { all }) {
+function download(chosen, all) {
   const address = new URL(archive, location.href)
   const isWhole = all && !(partial && document.querySelector('.fv-tick:checked'))
   if (!isWhole) {
@@ -37,7 +38,7 @@ form.replaceWith(folderView({
   list: () => entries,
   thumbnail: entry => entry.thumbnail,
   picture: entry => entry.file + (entry.file.includes('?') ? '&' : '?') + 'look',
-  save: entry => { download([entry], { all: false }) },
+  save: entry => { download([entry], false) },
   address: entry => entry.look,
   download,
 }))

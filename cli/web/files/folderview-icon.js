@@ -1,6 +1,6 @@
-// The thumbnail of a file, or the icon of its type. It is a part of folderview.js, and also stands in other rows of files.
+// The name of a file, and its thumbnail or the icon of its type. They are parts of folderview.js, and also stand in other rows of files.
 
-/** @typedef {{ name: string, kind?: string, path?: string, size?: number, time?: string, [more: string]: any }} Entry kind is "dir" for a folder */
+/** @typedef {{ name: string, kind?: string, path?: string, size?: number, time?: string, note?: string, [more: string]: any }} Entry kind is "dir" for a folder */
 /** @typedef {string | Blob | undefined | Promise<string | Blob | undefined>} Source the address or the data of a picture */
 
 const sheet = 'M6 3.5v17h12V8l-4.5-4.5H6Zm7.5 0V8H18'
@@ -53,6 +53,18 @@ export function make(name, properties, ...children) {
   }
   element.append(...children.filter(Boolean))
   return element
+}
+
+// A long name, and its last ten characters. Names that are written from right to left stay whole, because their parts would swap places.
+const longName = /^([^\u0590-\u08ff]{7,})(\P{M}[^\u0590-\u08ff]{9})$/u
+
+/**
+ * makeName returns the element for a visible name. Where it has only one line, the style cuts its middle and keeps its end.
+ * @type {(name: string) => HTMLElement}
+ */
+export function makeName(name) {
+  const parts = longName.exec(name)?.slice(1) ?? [name]
+  return make('bdi', { className: 'fv-name', title: name }, ...parts.map(part => make('span', {}, part)))
 }
 
 /** @param {string} name a key of outlines */

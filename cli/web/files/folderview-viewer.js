@@ -1,6 +1,6 @@
 // Shows the pictures and videos of a folder view one by one, over the whole window.
 
-import { drawIcon, fileIcon, loadImage, make, typeOf } from './folderview-icon.js'
+import { drawIcon, fileIcon, loadImage, make, makeName, typeOf } from './folderview-icon.js'
 import { visible } from './visible.js'
 
 /** @import { Entry, Source } from './folderview-icon.js' */
@@ -51,7 +51,7 @@ export async function showViewer(parent, pictures, first, { words, thumbnail, pi
     const { signal } = loading = new AbortController()
     const entry = pictures[at]
     const name = visible(entry.name)
-    caption.replaceChildren(make('bdi', {}, name), ' ', make('span', {}, words.position(at + 1, pictures.length)))
+    caption.replaceChildren(makeName(name), ' ', make('span', {}, words.position(at + 1, pictures.length)))
     tick.checked = ticks?.has(entry)
     previous.setAttribute('aria-disabled', at === 0)
     next.setAttribute('aria-disabled', at === pictures.length - 1)

@@ -1,7 +1,8 @@
 // The folder view: a list of files, or a grid if most of them are pictures. It does not depend on the web
 // interface: the pages for guests (cli/gateway) and for links (cli/page) also use it.
 
-import { fileIcon, isViewable, make } from './folderview-icon.js'
+import { fileIcon, isPicture, isViewable, make, makeName } from './folderview-icon.js'
+import { Ticks } from './folderview-ticks.js'
 import { showViewer } from './folderview-viewer.js'
 import { visible } from './visible.js'
 
@@ -18,17 +19,26 @@ import { visible } from './visible.js'
  * @property {(entry: Entry) => Source} [thumbnail]
  * @property {(entry: Entry, signal: AbortSignal) => Source} [picture] without it, the viewer enlarges the thumbnail
  * @property {(entry: Entry) => string | undefined} [address] of the link that opens an entry that is neither picture nor video
- * @property {(entries: Entry[], from: { all: boolean, folder?: Entry }) => any} [download] without it, there are no ticks
+ * @property {(entries: Entry[], all: boolean) => any} [download] gets entries of any depth, and whether they are the whole outermost
+ *   folder. Without it, there are no ticks
  * @property {(entry: Entry) => (() => void) | void} [save] saves the file in the viewer. If it returns a function, the viewer closes and calls it
  * @property {(ticked: number) => string} [downloadText]
  * @property {(error: Error) => string} [explain]
- * @property {Node[]} [actions] further buttons for the bar
+ * @property {(folder?: Entry) => Element[]} [actions] returns further buttons for the bar of a folder
  */
 
 const batch = 120 // rows that are added when the end of the list comes into sight
 
 /** @type {(entry: Entry) => boolean} */
 const isViewed = entry => entry.kind !== 'dir' && isViewable(entry.name)
+
+/** @type {(entry: Entry) => boolean} A folder has the size 0 if that is unknown. */
+const hasSize = entry => entry.kind === 'dir' ? entry.size > 0 : entry.size >= 0
+
+const { compare } = new Intl.Collator(undefined, { numeric: true })
+
+/** @type {(entries: Entry[]) => Entry[]} */
+const sortEntries = entries => [...entries].sort((a, b) => Number(b.kind === 'dir') - Number(a.kind === 'dir') || compare(a.name, b.name))
 
 /** @type {(options: Options) => HTMLElement} */
 export const folderView = options => new FolderView(options).element
@@ -54,8 +64,9 @@ class FolderView {
   folders = []
   /** @type {Entry[]} */
   entries = []
-  /** @type {Set<Entry>} */
-  ticked = new Set()
+  ticks = new Ticks()
+  /** @type {Element[]} */
+  actions = []
   /** @type {{ row: HTMLElement, tick?: HTMLInputElement, opener: HTMLElement }[]} for the first entries */
   rows = []
   current = 0 // the only row at which the Tab key stops
@@ -64,7 +75,7 @@ class FolderView {
 
   /** @param {Options} options */
   constructor(options) {
-    const { words, actions = [] } = this.options = options
+    const { words } = this.options = options
     this.trail = make('p', { className: 'fv-trail' })
     this.all = make('input', { type: 'checkbox', className: 'fv-tick', onchange: () => this.tickRange(0, this.entries.length - 1, this.all.checked) })
     this.allLabel = make('label', { hidden: true }, this.all, words.selectAll)
@@ -74,7 +85,7 @@ class FolderView {
     this.list = make('ul', { 'aria-label': words.files, onkeydown: event => this.press(event) })
     this.end = new IntersectionObserver(changes => changes.some(change => change.isIntersecting) && this.addRows(this.rows.length))
     this.element = make('div', { className: 'fv' },
-      make('div', { className: 'fv-bar' }, this.trail, this.allLabel, this.summary, ...actions, this.button, this.problem),
+      make('div', { className: 'fv-bar' }, this.trail, this.allLabel, this.summary, this.button, this.problem),
       this.list, make('p', { className: 'fv-keys' }, words.keys(!!options.download)))
     this.enter([])
   }
@@ -85,8 +96,11 @@ class FolderView {
     this.problem.textContent = ''
     this.summary.textContent = this.options.words.loading
     try {
-      const entries = await this.options.list(folders.at(-1))
-      if (turn === this.turn) this.show(folders, entries)
+      const folder = folders.at(-1)
+      const entries = this.ticks.opened.get(folder) ?? sortEntries(await this.options.list(folder))
+      if (turn !== this.turn) return
+      this.ticks.open(folder, entries)
+      this.show(folders, entries)
     } catch (error) {
       if (turn !== this.turn) return
       this.summary.textContent = ''
@@ -102,21 +116,20 @@ class FolderView {
    * @param {Entry[]} entries
    */
   show(folders, entries) {
-    const { compare } = new Intl.Collator(undefined, { numeric: true })
     const files = entries.filter(entry => entry.kind !== 'dir')
     const left = this.folders[folders.length]
     this.folders = folders
-    this.entries = [...entries].sort((a, b) => Number(b.kind === 'dir') - Number(a.kind === 'dir') || compare(a.name, b.name))
-    this.ticked.clear()
+    this.entries = entries
     this.rows = []
     this.current = this.anchor = 0
-    this.list.className = 2 * files.filter(isViewed).length > files.length ? 'fv-grid' : 'fv-list'
+    this.list.className = 2 * files.filter(file => isPicture(file.name)).length > files.length ? 'fv-grid' : 'fv-list'
     this.list.replaceChildren()
     this.addRows(0)
     this.drawTrail()
+    this.drawActions()
     this.drawBar()
     if (this.turn === 1) return // the page decides where the focus begins
-    if (entries.length) this.focus(Math.max(0, this.entries.findIndex(entry => entry.name === left?.name)))
+    if (entries.length) this.focus(Math.max(0, entries.indexOf(left)))
     else this.trail.querySelector('button')?.focus()
   }
 
@@ -127,30 +140,42 @@ class FolderView {
       : [make('button', { type: 'button', onclick: () => this.enter(this.folders.slice(0, depth)) }, name), '›']))
   }
 
-  drawBar() {
-    const { words, size, download, downloadText = words.download } = this.options
-    const meant = this.meant()
-    const files = meant.filter(entry => entry.kind !== 'dir')
-    const folders = meant.length - files.length
-    const bytes = folders ? 0 : files.reduce((sum, file) => sum + (file.size ?? 0), 0)
-    const counts = this.ticked.size ? [words.selected(this.ticked.size)] : [folders && words.folderCount(folders), files.length && words.fileCount(files.length)]
-    this.summary.textContent = [...counts, bytes > 0 && size(bytes)].filter(Boolean).join(' · ') || words.empty
-    this.allLabel.hidden = this.button.hidden = !download || !meant.length
-    this.all.checked = this.ticked.size === this.entries.length
-    this.all.indeterminate = this.ticked.size > 0 && !this.all.checked
-    this.button.textContent = downloadText(this.ticked.size)
+  drawActions() {
+    for (const action of this.actions) action.remove()
+    this.actions = this.options.actions?.(this.folders.at(-1)) ?? []
+    this.button.before(...this.actions)
   }
 
-  /** meant returns the ticked entries, or all if there is no tick. */
-  meant() { return this.entries.filter(entry => !this.ticked.size || this.ticked.has(entry)) }
+  drawBar() {
+    const { words, size, download, downloadText = words.download } = this.options
+    const ticked = this.ticks.list(undefined, this.folders)
+    const meant = ticked.length ? ticked : this.entries
+    const files = meant.filter(entry => entry.kind !== 'dir')
+    const folders = meant.length - files.length
+    const bytes = meant.every(hasSize) ? meant.reduce((sum, entry) => sum + entry.size, 0) : 0
+    const counts = ticked.length ? [words.selected(ticked.length)] : [folders && words.folderCount(folders), files.length && words.fileCount(files.length)]
+    this.summary.textContent = [...counts, bytes > 0 && size(bytes)].filter(Boolean).join(' · ') || words.empty
+    this.allLabel.hidden = !download || !this.entries.length
+    this.drawTick(this.all, this.folders.at(-1))
+    this.button.hidden = !download || !meant.length
+    this.button.textContent = downloadText(ticked.length)
+  }
+
+  /** @type {(tick: HTMLInputElement, entry?: Entry) => void} */
+  drawTick(tick, entry) {
+    tick.checked = this.ticks.has(entry)
+    tick.indeterminate = !tick.checked && this.ticks.list(entry).length > 0
+  }
 
   async download() {
     if (this.button.hasAttribute('aria-busy')) return
     this.button.setAttribute('aria-busy', 'true')
     this.problem.textContent = ''
-    const meant = this.meant()
+    const ticked = this.ticks.list()
+    const folder = this.folders.at(-1)
     try {
-      await this.options.download(meant, { all: meant.length === this.entries.length, folder: this.folders.at(-1) })
+      if (ticked.length) await this.options.download(ticked, this.ticks.has())
+      else await this.options.download(folder ? [folder] : this.entries, !folder)
     } catch (error) {
       this.report(error)
     }
@@ -175,12 +200,14 @@ class FolderView {
     const tabIndex = index === this.current ? 0 : -1
     const href = !isViewed(entry) && address?.(entry)
     const does = href ? { href, target: entry.kind === 'dir' ? '' : '_blank', rel: 'noopener noreferrer' } : { type: 'button', onclick: event => this.open(index, event) }
-    const about = entry.kind === 'dir' ? [] : [entry.time, entry.size >= 0 && size(entry.size)]
+    const about = [entry.kind !== 'dir' && entry.time, hasSize(entry) && size(entry.size)]
     const opener = make(href ? 'a' : 'button', { ...does, className: 'fv-open', tabIndex }, fileIcon(entry, thumbnail && (() => thumbnail(entry))),
-      make('bdi', { title: name }, name), ' ', make('span', { className: 'fv-about' }, about.filter(Boolean).join(' · ')))
-    const tick = download && make('input', { type: 'checkbox', className: 'fv-tick', tabIndex, checked: this.ticked.has(entry),
+      makeName(name), ' ', make('span', { className: 'fv-about' }, about.filter(Boolean).join(' · ')))
+    const tick = download && make('input', { type: 'checkbox', className: 'fv-tick', tabIndex,
       'aria-label': words.selectThing(name), onclick: event => this.toggle(index, event.shiftKey) })
-    const row = make('li', {}, tick && make('label', {}, tick), opener)
+    if (tick) this.drawTick(tick, entry)
+    const note = entry.note && make('p', { className: 'note', dir: 'auto' }, visible(entry.note))
+    const row = make('li', {}, tick && make('label', {}, tick), opener, note)
     row.addEventListener('focusin', () => this.setCurrent(index))
     return { row, tick, opener }
   }
@@ -195,14 +222,14 @@ class FolderView {
     if (event.shiftKey || event.ctrlKey || event.metaKey) return this.toggle(index, event.shiftKey)
     if (entry.kind === 'dir') return this.enter([...this.folders, entry])
     if (!isViewed(entry)) return this.toggle(index, false)
-    const ticks = this.options.download && { has: entry => this.ticked.has(entry), toggle: entry => this.toggle(this.entries.indexOf(entry), false) }
+    const ticks = this.options.download && { has: entry => this.ticks.has(entry), toggle: entry => this.toggle(this.entries.indexOf(entry), false) }
     const last = await showViewer(this.element, this.entries.filter(isViewed), entry, this.options, ticks)
     this.focus(this.entries.indexOf(last))
   }
 
   /** @type {(index: number, fromAnchor: boolean) => void} */
   toggle(index, fromAnchor) {
-    this.tickRange(fromAnchor ? this.anchor : index, index, !this.ticked.has(this.entries[index]))
+    this.tickRange(fromAnchor ? this.anchor : index, index, !this.ticks.has(this.entries[index]))
     this.anchor = index
   }
 
@@ -210,9 +237,8 @@ class FolderView {
   tickRange(from, to, on) {
     if (!this.options.download) return
     for (let i = Math.min(from, to); i <= Math.max(from, to); i++) {
-      if (on) this.ticked.add(this.entries[i])
-      else this.ticked.delete(this.entries[i])
-      if (this.rows[i]) this.rows[i].tick.checked = on
+      this.ticks.set(this.entries[i], on)
+      if (this.rows[i]) this.drawTick(this.rows[i].tick, this.entries[i])
     }
     this.drawBar()
   }

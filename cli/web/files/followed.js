@@ -32,6 +32,7 @@ const source = dir => dir.group ? '@' + dir.group : dir.publisher
 export function follower(name, from) {
   return button(t.follow, t.onThing(t.follow, visible(name)), async () => {
     if (!dirs.some(dir => dir.name === name && source(dir) === from())) await post('follow', { what: from() + '/' + name, detached: true })
+    $('dialog').close() // the button may be in the folder view
     go('followed')
   })
 }

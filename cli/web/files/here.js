@@ -59,7 +59,7 @@ export function revealer(path, label) {
 }
 
 /** @type {(name: string) => boolean} All browsers show these files in a tab. */
-const opensInTab = name => /\.(png|jpe?g|gif|webp|mp4|webm|txt|text|log|pdf)$/i.test(name) || typeOf(name) === 'sound'
+export const opensInTab = name => /\.(png|jpe?g|gif|webp|mp4|webm|txt|text|log|pdf)$/i.test(name) || typeOf(name) === 'sound'
 
 // opener returns a link that opens a file in a new tab, or a folder in the folder view. If it is not on this
 // machine, the gateway downloads it at that moment.

@@ -4,6 +4,7 @@ import { all, one, post } from './api.js'
 import { $, act, ask, button, h, keyed, setText, tell } from './dom.js'
 import { t } from './lang.js'
 import { ago, setPetnames, shortPeer, visible, who } from './text.js'
+import { withoutIsolation } from './visible.js'
 
 export function start() {
   $('trust').addEventListener('submit', act(async event => {
@@ -46,7 +47,7 @@ export const untrust = (peer, name) => ask(t.removeContactAsk(name), '', t.remov
 // block blocks a peer or a file after a confirmation.
 export async function block(what, name) {
   const means = what.startsWith('b3:') ? t.blockFile : t.blockDevice(name)
-  if (await ask(t.blockAsk(name), means, t.block, () => change('block', { what, label: name.replace(/[\u2068\u2069]/g, '') }))) tell(t.thingBlocked(name))
+  if (await ask(t.blockAsk(name), means, t.block, () => change('block', { what, label: withoutIsolation(name) }))) tell(t.thingBlocked(name))
 }
 
 // load loads the contacts, which may have been changed elsewhere.

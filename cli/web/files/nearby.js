@@ -1,8 +1,10 @@
-// A few lines on the first page with the newest shares of the neighbors. people.js lists more. Their texts come from other
-// peers, so they may be false.
+// A few lines on the first page with the newest shares of the neighbors. deviceshares.js shows all. Their texts come from
+// other peers, so they may be false.
 
 import { devices } from './devices.js'
+import { showShares } from './deviceshares.js'
 import { $, button, h, keyed, setText } from './dom.js'
+import { makeName } from './folderview-icon.js'
 import { t } from './lang.js'
 import * as library from './library.js'
 import { showFolder } from './pictures.js'
@@ -17,7 +19,14 @@ const shownMax = 3
 /** @returns {void} */
 export function start() {
   library.follow('send', draw)
-  $('nearby-all').addEventListener('click', () => go('people'))
+  $('nearby-all').addEventListener('click', showAll)
+}
+
+/** showAll opens the shares of a neighbor. If several have shares, the user first chooses one under People. */
+function showAll() {
+  const sharers = devices().filter(device => device.neighbor?.shares)
+  if (sharers.length === 1) showShares(sharers[0], who(sharers[0].peer))
+  else go('people')
 }
 
 /** draw leaves out what this device shares itself. The devices take turns, so that one can't displace the others. */
@@ -42,7 +51,7 @@ function makeRow(share) {
     : button(t.receive, '', () => receive({ what: id, name: share.name }))
   action.className = 'plain'
   return {
-    element: h('li', { class: 'item' }, h('p', { class: 'text', title: name }, h('bdi', {}, name), ' ', meta), h('div', { class: 'acts' }, action)),
+    element: h('li', { class: 'item' }, h('p', { class: 'text' }, makeName(name), ' ', meta), h('div', { class: 'acts' }, action)),
     update(/** @type {Share} */ now) {
       share = now
       noteShown(share)

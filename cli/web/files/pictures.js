@@ -40,7 +40,7 @@ export function addressOf({ id, peer, path, name }, more) {
 export const thumbnail = thing => fileIcon(thing, () => thing.file ?? ((thing.id || thing.path) && addressOf(thing, small)))
 
 /** @param {Omit<Options, 'words' | 'size'>} options */
-function showView(options) {
+export function showView(options) {
   const view = folderView({ words: folderWords, size, explain: said, ...options })
   show(visible(options.name), view)
   return view
@@ -50,7 +50,7 @@ function showView(options) {
 const localAddress = ({ path }, more) => addressOf({ path }, more)
 
 /** @param {typeof localAddress} locate */
-const sourcesAt = locate => ({
+export const sourcesAt = locate => ({
   thumbnail: entry => locate(entry, small),
   picture: entry => locate(entry),
   save: entry => { h('a', { download: entry.name, href: locate(entry) }).click() },
@@ -75,7 +75,7 @@ export async function showPictures(files, first) {
  * @param {HTMLElement} [further] button for the other files, if these are only the first ones
  */
 export function showFiles(name, files, further) {
-  showView({ name, list: folder => folder ? listLocal(folder.path) : files, ...sourcesAt(localAddress), actions: further ? [further] : [] })
+  showView({ name, list: folder => folder ? listLocal(folder.path) : files, ...sourcesAt(localAddress), actions: () => further ? [further] : [] })
   if (further) noteCut(files.length)
 }
 
@@ -93,7 +93,7 @@ export async function listLocal(path) {
 /**
  * showFolder shows a folder with an ID, or else one of the peer's computer.
  * @param {Thing} thing
- * @param {(request: { what: string, name: string, path?: string, include?: string[] }) => Promise<void>} [receive] lets the
+ * @param {(request: { what: string, name: string, include?: string[] }) => Promise<void>} [receive] lets the
  *   peer download what is ticked. Without it, the browser saves an archive.
  * @param {string} [at] network address of a device that has the folder
  */
@@ -102,13 +102,12 @@ export function showFolder({ id, peer, path, name }, receive, at) {
   let lister
   const list = async folder => (lister ??= await loadTree(id, at))(folder)
   const locate = (entry, more) => addressOf({ id, peer, name: entry?.name ?? name }, { ...entry && { path: entry.path }, ...more })
-  const download = async (entries, { all, folder }) => {
+  /** @type {Options['download']} */
+  const download = async (entries, all) => {
     if (receive) {
-      const only = all ? folder : entries.length === 1 ? entries[0] : undefined
-      const part = only ?? folder
-      await receive({ what: id, name: part?.name ?? name, path: part?.path, include: all || only ? undefined : entries.map(patternOf) })
+      await receive({ what: id, name, ...describePicks(entries, all) })
       $('dialog').close()
-    } else h('a', { download: true, href: locate(folder, { format: 'zip', ...!all && { pick: entries.map(entry => entry.position).join('.') } }) }).click()
+    } else h('a', { download: true, href: locate(undefined, { format: 'zip', ...!all && { pick: entries.map(entry => entry.position).join('.') } }) }).click()
   }
   const isOnThisDisk = path && !receive && document.body.classList.contains('desktop')
   showView({ name, list, ...sourcesAt(locate), ...!isOnThisDisk && { download } })
@@ -118,7 +117,7 @@ export function showFolder({ id, peer, path, name }, receive, at) {
  * showChoice lists a folder without opening its files, and lets the user choose which of them to restore.
  * @param {string} name
  * @param {string} what the text with which a download gets the folder
- * @param {(part: { name?: string, path?: string, include?: string[] }) => Promise<void>} restore
+ * @param {(part: { include?: string[] }) => Promise<void>} restore
  */
 export function showChoice(name, what, restore) {
   let lister
@@ -126,27 +125,32 @@ export function showChoice(name, what, restore) {
     name,
     list: async folder => (lister ??= await loadTree(what))(folder),
     downloadText: ticked => ticked ? t.restoreTicked(ticked) : t.restoreAll,
-    download(entries, { all, folder }) {
-      const only = all ? folder : entries.length === 1 ? entries[0] : undefined
-      if (only) return restore({ name: only.name, path: only.path })
-      return restore({ path: folder?.path, include: all ? undefined : entries.map(patternOf) })
-    },
+    download: (entries, all) => restore(describePicks(entries, all)),
   })
 }
 
-/** @type {(id: string, at?: string) => Promise<(folder?: Entry) => Entry[]>} */
-async function loadTree(id, at) {
+/**
+ * loadTree returns Options.list for a folder with an ID. The position of an entry is its pick for an archive, such as 2/0.
+ * @type {(id: string, at?: string) => Promise<(folder?: Entry) => Entry[]>}
+ */
+export async function loadTree(id, at) {
   const tree = await all('entries', { what: id, peer: at }, entriesMax + 1)
   if (tree.length > entriesMax) noteCut(entriesMax)
   const list = listerOf(tree.slice(0, entriesMax))
-  return folder => list(folder).map((entry, position) => ({ ...entry, position }))
+  return folder => list(folder).map((entry, index) => ({ ...entry, position: (folder ? folder.position + '/' : '') + index }))
 }
 
 /** @type {(shown: number) => void} */
 const noteCut = shown => { $('dialog-alarm').textContent = t.onlyFirstFiles(shown) }
 
+/**
+ * describePicks returns the fields with which a download saves only some entries of a folder, each under its path.
+ * @type {(entries: Entry[], all: boolean) => { include?: string[] }}
+ */
+export const describePicks = (entries, all) => all ? {} : { include: entries.map(patternOf) }
+
 /** @type {(entry: Entry) => string} patternOf returns the pattern that includes only this entry of a folder. */
-const patternOf = entry => '/' + entry.name.replace(/[*?[\\]/g, '\\$&')
+const patternOf = entry => '/' + entry.path.replace(/[*?[\\]/g, '\\$&')
 
 /** @type {(id: string, path: string) => Promise<Blob>} */
 export const offeredThumbnail = (id, path) => blob('inbox/file', { id, path, ...small })
@@ -174,8 +178,8 @@ export function showOffer(name, { id, count, items }, accept) {
     },
     thumbnail: entry => offeredThumbnail(id, entry.path),
     picture: (entry, signal) => entry.size > offeredPictureMax ? undefined : blob('inbox/file', { id, path: entry.path }, signal),
-    async download(entries, { all, folder }) {
-      await accept(all ? folder && [folder.path] : entries.map(entry => entry.path))
+    async download(entries, all) {
+      await accept(all ? undefined : entries.map(entry => entry.path))
       $('dialog').close()
     },
   })

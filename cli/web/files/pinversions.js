@@ -55,7 +55,7 @@ function makeVersion(pin, name, v) {
 /**
  * restore saves each version in a folder of its own, so that it replaces neither the original nor another version.
  * @param {Version} v
- * @param {{ name: string, path?: string, include?: string[] }} part
+ * @param {{ name: string, include?: string[] }} part
  * @returns {Promise<void>}
  */
 async function restore(v, part) {

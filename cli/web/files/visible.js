@@ -31,6 +31,9 @@ export function among(name) {
   return /[\p{Script=Hebrew}\p{Script=Arabic}\p{Script=Syriac}\p{Script=Thaana}\p{Script=Nko}\p{Script=Adlam}]/u.test(text) ? '\u2068' + text + '\u2069' : text
 }
 
+/** @type {(text: string) => string} withoutIsolation removes the marks that among has added. */
+export const withoutIsolation = text => text.replace(/[\u2068\u2069]/g, '')
+
 // visibleText is like visible, but for a text with several lines. It also keeps the joiners
 // between letters that Persian and Indic words need. Safari before 16.4 has no lookbehind.
 export const visibleText = text => text.replace(/\r\n?/g, '\n').split(/([\n\t]|[\u200c\u200d](?=\p{L}))/u)

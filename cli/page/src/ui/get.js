@@ -190,7 +190,9 @@ function downloader (remote, offer, { about, zip }) {
     }
     let clicked = true // browsers ask for the file's place only after a click
     items ??= await Promise.race([prepared.catch(prepare), aborted(signal)])
-    const asZip = zip ? zip.checked : picked?.length > separateMax
+    const hasPaths = picked?.some(item => item.within !== picked[0].within) // only an archive keeps files of several folders apart
+    if (zip && hasPaths) zip.checked = true
+    const asZip = zip ? zip.checked : hasPaths || picked?.length > separateMax
     files ??= plan(remote, picked ?? items, asZip && zipName(offer))
     draw()
     const sum = list => list.reduce((sum, { size }) => sum + size, 0)

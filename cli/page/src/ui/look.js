@@ -31,19 +31,19 @@ export function showItems (element, remote, items, { pick, connected }) {
     name: only?.name ?? folderWords.files,
     words: folderWords,
     size,
-    list: (folder = only) => folder ? childrenOf(folder) : items,
+    list: folder => folder ? childrenOf(folder, (folder.within ?? '') + folder.name + '/') : only ? childrenOf(only) : items,
     thumbnail,
     picture: (file, signal) => file.size > viewedMax ? undefined : connected(() => downloadPicture(remote, file, signal)),
     save: file => () => pick([file]),
-    download: (entries, { all, folder }) => pick(all ? folder && [folder] : entries)
+    download: (entries, all) => pick(all ? undefined : entries)
   }))
   return true
 }
 
-/** @type {(folder: Entry) => Entry[]} Returns what is directly in a folder, as items that can be saved. */
-function childrenOf ({ files }) {
+/** @type {(folder: Entry, within?: string) => Entry[]} Returns what is directly in a folder, as items that can be saved under the path within. */
+function childrenOf ({ files }, within) {
   const below = prefix => files.filter(file => file.path.startsWith(prefix)).map(file => ({ ...file, path: file.path.slice(prefix.length) }))
-  return listerOf(files)().map(child => child.kind === 'dir' ? { ...child, get files () { return below(child.name + '/') } } : child)
+  return listerOf(files)().map(child => child.kind === 'dir' ? { ...child, within, get files () { return below(child.name + '/') } } : { ...child, within })
 }
 
 /** @type {(remote: any, file: Entry, signal: AbortSignal) => Promise<Blob>} */

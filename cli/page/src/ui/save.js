@@ -28,7 +28,10 @@ export function plan (remote, items, zip) {
     : { name: item.name, size: item.size, count: 1, key: item.id, write: (sink, options) => download(remote, item, sink, options) })
 }
 
-const filesOf = item => item.files?.length ? item.files.map(file => ({ ...file, path: item.name + '/' + file.path })) : [{ ...item, path: item.name }]
+function filesOf (item) {
+  const path = (item.within ?? '') + item.name
+  return item.files?.length ? item.files.map(file => ({ ...file, path: path + '/' + file.path })) : [{ ...item, path }]
+}
 
 /** @type {(entries: {kind: string}[]) => number} */
 const countFiles = entries => entries.filter(entry => entry.kind !== 'dir').length
