@@ -72,7 +72,7 @@ func nextConfigChange(members []pinset.Member, servers []raftnode.Server) (raftn
 
 // promoteLearners gives votes to waiting learners that have been up to date for a while, one after the other.
 func (l *Leader) promoteLearners(ctx context.Context, n *raftnode.Node, t *tenure) error {
-	members, atOnce := listVotersAndWaiting(n)
+	members, _ := listVotersAndWaiting(n)
 	waiting := slices.DeleteFunc(members, func(x pinset.Member) bool { return x.Vote == pinset.Voter })
 	if len(waiting) == 0 {
 		clear(t.caughtUpSince)
@@ -86,7 +86,7 @@ func (l *Leader) promoteLearners(ctx context.Context, n *raftnode.Node, t *tenur
 	}
 	defer unlock()
 
-	members, atOnce = listVotersAndWaiting(n) // a request may have changed them during the poll
+	members, atOnce := listVotersAndWaiting(n) // a request may have changed them during the poll
 	for _, p := range learnersToPromote(members, atOnce, t.caughtUpSince, time.Now()) {
 		if err := l.promote(ctx, n, p); err != nil {
 			return err
