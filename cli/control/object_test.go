@@ -28,6 +28,7 @@ func (l *live) wholes(t *testing.T) {
 		}
 		query := map[string]string{pathEntries: "?what=album", pathLink: "?what=album", pathFind: "?q=album&explain=true", pathQR: "?text=x",
 			groups.PathPinVersions: "?name=" + url.QueryEscape("talk <b>.txt"),
+			pathDevice + "/shares": "?peer=" + l.bob.node.ID().String(),
 			pathFile:               "?path=" + url.QueryEscape(filepath.Join(album, "one.sh"))}[path]
 		l.ask(l.client.HTTP, "GET", api.ObjectPrefix+path+query, 200, "")
 		l.ask(l.client.HTTP, "GET", path+query, 200, "", "Accept", "application/json")

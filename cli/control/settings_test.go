@@ -199,7 +199,7 @@ func (l *live) devices(t *testing.T) {
 	if len(shares.Shares) != asked.Total || shares.More {
 		t.Errorf("bob's shares are %+v, want %+v", shares, asked)
 	}
-	l.wantKind(t, "", pathDevice+"/shares?peer=nobody", 400, nil)
+	l.wantKind(t, "no_such_peer", pathDevice+"/shares?peer=nobody", 400, nil)
 	friends := share.Trust{Friends: []share.Friend{{Name: "bob"}, {Name: "bob-2"}}}
 	for name, want := range map[string]share.Petname{"Bob": "Bob-3", "b\u043eb": "b\u043eb-3", "a@b.local": "a-b", "\u202e": "", "": "", bob: ""} {
 		if got := aliases.SuggestPetname(friends, name); got != want {

@@ -42,7 +42,7 @@ func (pn *Pinner) awaitProvenReplicas(ctx context.Context, job *Job) error {
 		}
 
 		round := wait.NewRound(p, holdings, time.Now())
-		progress := report.PinProgress{ID: job.ID, PinHealth: round.Health, Silent: findAwaitedHolder(p, holdings, order.Copies)}
+		progress := report.PinProgress{ID: job.ID, PinHealth: round.Health, Silent: pn.findAwaitedHolder(p, holdings, order.Copies)}
 		if progress != last && order.Progress != nil {
 			order.Progress(progress)
 			last = progress
@@ -144,7 +144,7 @@ func (job *Job) explainEndOfPin(ctx context.Context) error {
 }
 
 // findAwaitedHolder returns a holder that does not answer, if the wait can't end without it. Otherwise it returns "".
-func findAwaitedHolder(p report.Pin, answers map[report.Peer]report.Holding, copies int) report.Peer {
+func (pn *Pinner) findAwaitedHolder(p report.Pin, answers map[report.Peer]report.Holding, copies int) report.Peer {
 	able := slices.Clone(p.Copies)
 	for member, x := range answers {
 		if x.StandsIn || x.CanStandIn || slices.Contains(p.Holders, member) {
@@ -152,7 +152,10 @@ func findAwaitedHolder(p report.Pin, answers map[report.Peer]report.Holding, cop
 		}
 	}
 	slices.Sort(able)
-	if len(slices.Compact(able)) >= cmp.Or(copies, len(p.Holders)) {
+	able = slices.Compact(able)
+
+	isAloneHere := len(able) == 1 && pn.isSelf(able[0]) // a copy on this device does not end the wait
+	if len(able) >= cmp.Or(copies, len(p.Holders)) && !isAloneHere {
 		return ""
 	}
 
