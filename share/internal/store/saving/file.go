@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"path/filepath"
 	"syscall"
 	"time"
 
@@ -120,7 +121,7 @@ func (s *File) adoptOrCheckTarget(ctx context.Context) (same bool, err error) {
 func statTarget(root *os.Root, name string) (fs.FileInfo, error) {
 	info, err := root.Lstat(name)
 	switch {
-	case errors.Is(err, fs.ErrNotExist):
+	case errors.Is(err, fs.ErrNotExist) && !(errors.Is(err, syscall.ENOTDIR) && isBelowFile(root, name)): // Windows has one error for both
 		return nil, err
 	case errors.Is(err, syscall.ENOTDIR):
 		return nil, InTheWay("a file exists where a folder is needed, for " + names.Escape(name))
@@ -130,6 +131,16 @@ func statTarget(root *os.Root, name string) (fs.FileInfo, error) {
 		return nil, InTheWay(fmt.Sprintf("%s is %s, but a file must be saved there", names.Escape(name), disk.DescribeMode(info.Mode())))
 	}
 	return info, nil
+}
+
+// isBelowFile reports whether the nearest parent of name that exists is a file.
+func isBelowFile(root *os.Root, name string) bool {
+	for dir := filepath.Dir(name); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if info, err := root.Lstat(dir); err == nil {
+			return info.Mode().IsRegular()
+		}
+	}
+	return false
 }
 
 func (s *File) adoptTargetIfVerified() bool {
