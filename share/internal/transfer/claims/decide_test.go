@@ -173,3 +173,18 @@ func TestChangeOfNetworkEndsThePauseAndRenewsThePatience(t *testing.T) {
 		}
 	})
 }
+
+// A device that has stopped before the command began is not awaited, however many connections to it still seem open.
+func TestDeadConnectionsAreNoSignOfLife(t *testing.T) {
+	const id = "ann"
+	table := NewTable(nil)
+	const open = 3 // one that has ended stays in the list for a moment
+	for range open {
+		table.recordConnCount(id, open)
+		table.recordConnOpenedAt(id, table.began.Add(-time.Second))
+		table.RecordFailure(id, errors.New("connection reset"))
+		if state := table.Row(id).State; state != Untried {
+			t.Fatalf("after the end of one of %d connections, its state is %v, want another dial", open, state)
+		}
+	}
+}

@@ -34,6 +34,7 @@ type Table struct {
 type device struct {
 	Row
 	addrs      []ma.Multiaddr
+	spareConns int    // see recordConnCount
 	hasClaimed bool   // otherwise it was only asked, as each contact is
 	wasHeard   bool   // it has answered on the local network
 	name       string // for messages; empty: its ID
@@ -116,12 +117,31 @@ func (t *Table) RecordDial(n *node.Node, id peer.ID) {
 	}
 
 	var newest time.Time
+	count := 0
 	for _, c := range n.Conns() {
 		if c.Peer == id {
 			newest = later(newest, c.Opened)
+			count++
 		}
 	}
+
+	t.recordConnCount(id, count)
 	t.recordConnOpenedAt(id, newest)
+}
+
+// recordConnCount forgets one failure for each further connection that a device had at first. All of them may be dead, so it is no
+// sign of life that one is still open after the first has failed.
+func (t *Table) recordConnCount(id peer.ID, count int) {
+	t.changeDevice(id, func(d *device) {
+		switch {
+		case d.State != Untried:
+		case d.Failures == 0:
+			d.spareConns = count - 1
+		case d.spareConns > 0:
+			d.spareConns--
+			d.Failures = 0
+		}
+	})
 }
 
 // recordConnOpenedAt is given the zero time for a connection that has ended already.
