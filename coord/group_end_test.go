@@ -42,11 +42,12 @@ func TestMemberThatHasMissedTheEndCanLeave(t *testing.T) {
 		w.join(1, AsStorage)
 		w.pinAt(0, id, "film", 2)
 		time.Sleep(time.Second)
+		w.isolate(0, true)
 		w.peers[1].crash(t)
 		w.mustChange(w.peers[0].Client(id).Remove(t.Context(), w.peers[1].n.ID()))
+		time.Sleep(10 * time.Second)
 		w.mustChange(w.peers[0].Client(id).Leave(t.Context()))
 
-		w.isolate(0, true)
 		w.peers[1].start(t)
 		if err := w.peers[1].Client(id).Leave(t.Context()); !Unavailable(err) {
 			t.Fatalf("Leave while the voter is off = %v, want no quorum", err)

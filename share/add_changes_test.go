@@ -59,7 +59,8 @@ func describeSharedTree(t *testing.T, l *Library, dir string) sharedTree {
 	if err != nil {
 		t.Fatal(err)
 	}
-	delete(s.Counts, "excluded") // it outlives the exclusions of a share
+	delete(s.Counts, "excluded")  // it outlives the exclusions of a share
+	delete(s.Counts, "spellings") // it outlives a restriction whose path has a link, as the temporary folder of macOS has
 	return s
 }
 
