@@ -60,7 +60,12 @@ func (p *Plan) findShortage(x *pin, helper Peer, isPlanned func(slot) bool) (_ S
 	holders := p.plannedHolders(&p.entries[at])
 	hasCopy := func(peer Peer) bool { return slices.Contains(x.holderSlots(), p.state.slots.findMemberSlot(peer)) }
 	self, mayStore := p.byPeer[helper]
-	if copies >= len(holders) || !mayStore || slices.Contains(holders, self) || hasCopy(helper) || p.state.isUnproven(x, helper) {
+	if copies >= len(holders) || !mayStore {
+		return Shortage{}, false
+	}
+
+	isInvolved := slices.Contains(holders, self) || hasCopy(helper) || p.state.isUnproven(x, helper)
+	if isInvolved {
 		return Shortage{}, false
 	}
 

@@ -67,7 +67,9 @@ func (u *update) startDownloads(ctx context.Context, postponed []names.Path) err
 
 	u.Targets = slices.DeleteFunc(u.Targets, func(t *placing.Target) bool {
 		p := u.paths[t]
-		if c, claimed := d.byPath[p]; (claimed && c.job.large) || awaited[t.Entry.ID] || (freesParts && t.IsLarge()) {
+		c, claimed := d.byPath[p]
+		isInLargeJob := claimed && c.job.large
+		if isInLargeJob || awaited[t.Entry.ID] || (freesParts && t.IsLarge()) {
 			return true // the end of that job leads to another update
 		}
 		if d.failed[p] != t.Entry.ID && (len(online) > 0 || u.isOnThisMachine(t)) {

@@ -82,7 +82,7 @@ func (t *Tree) followMode(change listing.ModeChange, finder *symlinks.Finder) er
 	return t.changeMode(local, info, own, limit)
 }
 
-// planOwnCopy lets Save write a file anew, with its new mode. A chmod would also change its hard links, such as those of a snapshot.
+// planOwnCopy makes Save replace a file with a copy that has the new mode. A chmod would also change its hard links.
 func (t *Tree) planOwnCopy(local string) {
 	if t.plan.isEdited(local) || t.diskModes.Probe(t.root).Fixed {
 		return
