@@ -61,7 +61,8 @@ func (s *scan) enterChanges(whole bool) error {
 			s.enterFound(e, inIndex)
 		}
 		if s.joining || !s.compared || len(s.skipped) > 0 { // the news have arrived before these files were known, or while 0.4.0 excluded them
-			s.store.reclaimGivenUp(s.state.ListReclaimable())
+			isOnlyRestart := !s.joining && len(s.skipped) == 0
+			s.store.reclaimGivenUp(s.state.ListReclaimable(), !isOnlyRestart)
 		}
 		s.enterFolderMode()
 		entered = s.state.Known[s.state.Run] != before

@@ -159,15 +159,17 @@ func listUnseenLosses(s *state.Folder, seenUntil int64) Files {
 }
 
 // reclaimGivenUp enters the files again that other devices have given up while this one, or its disk, was away. If somebody
-// has edited such a file since, that is a conflict. The caller holds mu.
-func (st *store) reclaimGivenUp(versions iter.Seq2[names.Path, index.Version]) {
+// has edited such a file since, that is a conflict. With usesDisplaced, it also takes their contents from files at other paths that
+// are about to be replaced. A restart alone must not do that, because such a file may have arrived long after the loss. The caller
+// holds mu.
+func (st *store) reclaimGivenUp(versions iter.Seq2[names.Path, index.Version], usesDisplaced bool) {
 	displaced := sync.OnceValue(st.state.FindDisplacedFiles)
 	keepFiles := sync.OnceFunc(st.keepFilesOfFailedUndo)
 	for p := range versions {
 		v := st.state.Get(p)
 		at := p
 		id := v.FindGivenUp()
-		if st.state.Here.Get(p).ID != id && v.GivenUp {
+		if st.state.Here.Get(p).ID != id && v.GivenUp && usesDisplaced {
 			at = displaced()[id]
 		}
 		if !index.IsFile(id) || st.state.Here.Get(at).ID != id {

@@ -100,7 +100,7 @@ func (st *store) learnNews(news index.News, apartSince time.Time) {
 	st.noteSupersededBefore(news)
 	st.state.Learn(news)
 	st.saveDoubleRenames(renamedTwice)
-	st.reclaimGivenUp(news.Versions.All())
+	st.reclaimGivenUp(news.Versions.All(), true)
 }
 
 // setLocalFile records what is on the disk at p.

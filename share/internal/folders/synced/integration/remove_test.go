@@ -147,6 +147,33 @@ func TestNewDeviceBringsBackAConflictCopyThatWasGivenUp(t *testing.T) {
 	awaitFiles(t, with(filler, tree{"plan": "final", "plan (ann *)": draft}), reinstalled, bob)
 }
 
+// Bob has the content of the lost copy in a file whose next version is on its way.
+func TestRestartRevivesNoConflictCopy(t *testing.T) {
+	t.Parallel()
+	_, bob := loseConflictAndDevice(t)
+	nas := newDevice(t, "nas", nil)
+	nas.join(bob, share.SyncOptions{})
+	files := with(filler, tree{"plan": "final"})
+	awaitFiles(t, files, bob, nas)
+	nas.write(tree{"other": draft})
+	awaitFiles(t, with(files, tree{"other": draft}), bob, nas)
+
+	next := strings.Repeat("next", 200<<10)
+	release := nas.HoldUploads(0)
+	nas.write(tree{"other": next})
+	bob.awaitStatus("the news of the next version", func(s share.Synced) bool { return s.Total >= int64(len(next)) })
+	bob.stop()
+	bob.write(tree{"note": "after the restart"})
+	bob.start()
+	nas.awaitText("note", "after the restart")
+	if copies := bob.status().Copies; copies > 0 {
+		t.Fatalf("bob has %d conflict copies after the restart, want none", copies)
+	}
+
+	release()
+	awaitFiles(t, with(files, tree{"other": next, "note": "after the restart"}), bob, nas)
+}
+
 // The phone has no version of the file, so it gives up the new one by a deletion.
 func TestFileStaysIfItsNextVersionIsLost(t *testing.T) {
 	t.Parallel()
