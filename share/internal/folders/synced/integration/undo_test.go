@@ -3,6 +3,7 @@ package integration
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -262,4 +263,32 @@ func TestFreeDoesNotCancelAWaitingUndo(t *testing.T) {
 	ann.free("1", share.ChooseOptions{})
 	bob.resume()
 	awaitFiles(t, filler, ann, bob)
+}
+
+// While ann is off, a conflict copy of her file is made and withdrawn. She learns of it only when she supplies it.
+func TestGoingBackRemovesAConflictCopyThatThisDeviceHasSupplied(t *testing.T) {
+	t.Parallel()
+	before := with(filler, tree{"plan": "first"})
+	all := startFolder(t, before, "ann", "bob", "nas")
+	ann, bob, nas := all[0], all[1], all[2]
+	quiet := time.Now()
+	files := ann.change(before, tree{"note": "later"}, all...)
+	bob.free("plan", share.ChooseOptions{})
+	ann.stop()
+	nas.stop()
+
+	nas.write(tree{"plan": "by nas"})
+	bob.write(tree{"plan": "by bob"})
+	must(t, os.Chtimes(bob.path("plan"), time.Time{}, time.Now().Add(time.Minute)))
+	bob.awaitStatus("the conflict", func(s share.Synced) bool { return s.Copies == 1 })
+	nas.start()
+	files = with(files, tree{"plan": "by bob", "plan (nas *)": "by nas"})
+	awaitFiles(t, files, bob, nas)
+
+	ann.start()
+	awaitFiles(t, with(files, tree{"plan (ann *)": "first"}), all...)
+	checkSkipped(t, ann.undo(".", share.UndoOptions{Time: quiet}), "")
+	if got := hideMarks(readTree(ann.dir)); !maps.Equal(got, before) {
+		t.Errorf("after going back, ann has %v, want %v", got, before)
+	}
 }

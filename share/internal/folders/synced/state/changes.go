@@ -50,7 +50,8 @@ func (s *Folder) CatchUpSince(t time.Time) (end func()) {
 // noteVersion implements index.Index.Changed.
 func (s *Folder) noteVersion(p names.Path, was index.Version) {
 	now := s.Get(p)
-	if s.TracksChanges && now.ID != was.ID && p != FolderEntry {
+	isMissed := was == index.Version{} && now.IsWithdrawn() // if this device reclaims the file at once, its history needs the addition
+	if s.TracksChanges && (now.ID != was.ID || isMissed) && p != FolderEntry {
 		r := Replaced{Path: p, Was: FileOf(was), UnseenSince: s.unseenSince, returns: was.ID.IsZero() && was.Was == now.ID}
 		if was.ID.IsZero() && was.IsWithdrawn() {
 			r.withdrawn = was.Was
