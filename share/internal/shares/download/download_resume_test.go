@@ -82,6 +82,7 @@ func TestGetFetchesOnlyWhatAPartialFileLacks(t *testing.T) {
 		"last damaged":         {damage(groups - 1), 5},
 		"half":                 {data[:len(data)/2], len(data) - len(data)/2/content.GroupSize*content.GroupSize},
 		"longer than it":       {append(bytes.Clone(data), "and more"...), 0},
+		"of a longer version":  {append(bytes.Clone(data), sharetest.Bytes(80*content.GroupSize, "cut off")...), 0},
 		"of another content":   {sharetest.Bytes(len(data), "another"), len(data)},
 		"zeros":                {make([]byte, len(data)), len(data)},
 		"one byte":             {data[:1], len(data)},

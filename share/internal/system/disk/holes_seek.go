@@ -8,13 +8,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// DataRuns calls fn with the start and the end of each run of data in f. If the file system does not report
-// holes, it calls fn once for the whole file.
+// DataRuns calls fn with the start and the end of each run of data in the first size bytes of f. If the file system does not
+// report holes, it calls fn once for all of them.
 func DataRuns(f *os.File, size int64, fn func(start, end int64)) {
 	for at := int64(0); at < size; {
 		start, err := unix.Seek(int(f.Fd()), at, unix.SEEK_DATA)
-		if err == unix.ENXIO {
-			return // the rest of the file is a hole
+		if err == unix.ENXIO || start >= size {
+			return // the rest is a hole
 		}
 		if err != nil {
 			fn(at, size)
@@ -24,7 +24,7 @@ func DataRuns(f *os.File, size int64, fn func(start, end int64)) {
 		if err != nil || end <= start {
 			end = size
 		}
-		fn(start, end)
+		fn(start, min(end, size))
 		at = end
 	}
 }
