@@ -171,3 +171,34 @@ func TestAReceiverWaitsForASenderThatDisappears(t *testing.T) {
 		t.Errorf("Take = %v, want that the sender stopped", err)
 	}
 }
+
+func TestTheInboxSaysThatADownloadWaitsForItsSender(t *testing.T) {
+	t.Parallel()
+	ann, stopAnn := librarytest.Start(t, node.Config{})
+	bob, _ := librarytest.Start(t, node.Config{})
+	if err := ann.Node.Connect(t.Context(), bob.Node.AddrInfo()); err != nil {
+		t.Fatal(err)
+	}
+	sent, err := ann.Lib.Send(t.Context(), share.SendOptions{Paths: []string{ann.Write(t, "photo.jpg", []byte("photo"))}, To: bob.ID()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	librarytest.AwaitOffer(t, bob.Lib, bob.Lib.Inbox, sent.ID, report.OfferWaiting)
+	stopAnn()
+
+	accepted, err := bob.Lib.AcceptOffer(sent.ID, bob.Folder, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var problem string
+	bob.Lib.Take(ctx, accepted, share.TakeOptions{Note: func(string) {
+		problem = bob.Lib.Inbox()[0].Problem
+		cancel()
+	}})
+
+	if want := "its sender can't be reached now"; problem != want {
+		t.Errorf("during the wait, the inbox has the problem %q, want %q", problem, want)
+	}
+}
