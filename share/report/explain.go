@@ -2,6 +2,7 @@ package report
 
 import (
 	"cmp"
+	"context"
 	"encoding/hex"
 	"errors"
 	"slices"
@@ -101,6 +102,9 @@ func (t *Trail) Found(p peer.AddrInfo, where string) {
 // Reached records the result of dialling a peer.
 func (t *Trail) Reached(n *node.Node, p peer.ID, via node.Via, err error) {
 	t.Peer(p, func(e *Tried) {
+		if e.Via != "" && errors.Is(err, context.Canceled) { // it has answered, and a further request was no longer needed
+			return
+		}
 		if err != nil {
 			e.Error = cmp.Or(e.Error, detailedText(err))
 			return
