@@ -163,6 +163,9 @@ func (ss *SourceSet) dialSource(ctx context.Context, c *candidate, isFirst bool)
 
 	r, err := ss.openSource(ctx, c)
 	if err != nil {
+		if errors.Is(ctx.Err(), context.Canceled) { // yamux reports that as a timeout, which would blame c
+			err = ctx.Err()
+		}
 		ss.recordFailedDial(c, err)
 		return nil
 	}
