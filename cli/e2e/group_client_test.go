@@ -19,6 +19,7 @@ type groupClient struct {
 	id      int
 	names   []string
 	history *history
+	peer    *coord.Coord
 	client  *coord.Client
 	renew   func() *coord.Client
 	patient time.Duration // timeout of one request
@@ -33,7 +34,7 @@ type lastValue struct {
 
 func newGroupClient(id int, c *coord.Coord, group coord.GroupID, via []p2ppeer.AddrInfo, h *history, names []string, patient time.Duration) *groupClient {
 	renew := func() *coord.Client { return c.Client(group, via...) }
-	return &groupClient{id: id, names: names, history: h, client: renew(), renew: renew, patient: patient, known: map[string]lastValue{}}
+	return &groupClient{id: id, names: names, history: h, peer: c, client: renew(), renew: renew, patient: patient, known: map[string]lastValue{}}
 }
 
 // read resolves a name. Failed reads are not recorded, because they change nothing and return nothing.
@@ -101,7 +102,7 @@ func (a *groupClient) write(ctx context.Context, op operation, do func(context.C
 			a.known[op.name] = lastValue{op.value, index}
 			a.history.saw(op.value, index)
 		}
-		a.history.add(a.id, call, op, outcome{})
+		a.history.add(a.id, a.history.findFirstCall(attempt{a.peer, op}, call), op, outcome{})
 	case errors.Is(err, coord.ErrConflict) && errors.As(err, &refused), errors.Is(err, coord.ErrNotFound):
 		var is lastValue
 		if refused != nil && refused.Binding != nil {
@@ -114,6 +115,7 @@ func (a *groupClient) write(ctx context.Context, op operation, do func(context.C
 		a.history.failed(fmt.Errorf("write %+v: %w", op, err))
 	default:
 		a.history.add(a.id, call, op, outcome{unknown: true})
+		a.history.noteUnsure(attempt{a.peer, op}, call)
 		a.client = a.renew() // the old client must not know what it has done
 	}
 	return err

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
@@ -103,9 +104,32 @@ type history struct {
 	writes  value                 // guarded by mu: number of assigned values
 	wrong   error                 // guarded by mu: the first impossible response
 	indices map[value]uint64      // guarded by mu: log index of each value
+	unsure  map[attempt]int64     // guarded by mu: when a write of unknown outcome first began
 }
 
-func newHistory() *history { return &history{began: time.Now(), indices: map[value]uint64{}} }
+// attempt is a write of one peer. If the peer repeats it after an unknown outcome, it gets the answer to the first one.
+type attempt struct {
+	peer *coord.Coord
+	op   operation
+}
+
+func newHistory() *history {
+	return &history{began: time.Now(), indices: map[value]uint64{}, unsure: map[attempt]int64{}}
+}
+
+// noteUnsure records that a write which began at call has an unknown outcome.
+func (h *history) noteUnsure(a attempt, call int64) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.unsure[a] = cmp.Or(h.unsure[a], call)
+}
+
+// findFirstCall returns when a successful write began: at call, unless it repeats one of unknown outcome.
+func (h *history) findFirstCall(a attempt, call int64) int64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return min(cmp.Or(h.unsure[a], call), call)
+}
 
 func (h *history) now() int64 { return int64(time.Since(h.began)) }
 
