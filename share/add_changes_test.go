@@ -60,7 +60,7 @@ func describeSharedTree(t *testing.T, l *Library, dir string) sharedTree {
 		t.Fatal(err)
 	}
 	delete(s.Counts, "excluded")  // it outlives the exclusions of a share
-	delete(s.Counts, "spellings") // it outlives a restriction whose path has a link, as the temporary folder of macOS has
+	delete(s.Counts, "spellings") // the catalog keeps them if a restricted path has a link, as temporary folders on macOS do
 	return s
 }
 
