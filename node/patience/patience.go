@@ -32,11 +32,17 @@ func AfterFunc(d time.Duration, fn func()) { callAfterSteps(Factor*d/steps, step
 // WithTimeout is like context.WithTimeout. The Deadline of the context is later, because it allows for a stall.
 func WithTimeout(parent context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	bounded, free := context.WithTimeout(parent, Factor*d+stallMax)
-	inner, end := context.WithCancelCause(bounded)
+	ctx, expire, cancel := WithExpiry(bounded)
+	callAfterSteps(Factor*d/steps, steps, ctx.Done(), expire)
+	return ctx, func() { cancel(); free() }
+}
+
+// WithExpiry returns a context for a wait whose length is not known in advance. expire ends it with context.DeadlineExceeded.
+func WithExpiry(parent context.Context) (_ context.Context, expire func(), cancel context.CancelFunc) {
+	inner, end := context.WithCancelCause(parent)
 	w := &wait{inner, make(chan struct{})}
 	context.AfterFunc(inner, func() { close(w.done) })
-	callAfterSteps(Factor*d/steps, steps, inner.Done(), func() { end(context.DeadlineExceeded) })
-	return w, func() { end(context.Canceled); free() }
+	return w, func() { end(context.DeadlineExceeded) }, func() { end(context.Canceled) }
 }
 
 // wait is a context that ends with context.DeadlineExceeded when the time is over. An ordinary context can only do that

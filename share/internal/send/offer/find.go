@@ -123,7 +123,7 @@ func (d *Desk) FindWithProgress(ctx context.Context, code names.Code, o FindOpti
 // ErrUnreachable if a peer owes an answer, or ErrNotFound. If a router keeps the sender away,
 // the error has a *node.NoRouteError, and may come earlier.
 func (d *Desk) Find(ctx context.Context, code names.Code, peers []peer.AddrInfo, news SearchNews) (report.Offer, error) {
-	search, cancel := context.WithCancel(ctx)
+	search, expire, cancel := patience.WithExpiry(ctx)
 	defer cancel()
 	f := &codeSearch{desk: d, news: news, code: code, seen: map[peer.ID]bool{d.cfg.Node.ID(): true}, dialErrs: map[peer.ID]error{},
 		debts: map[peer.ID]debt{}, done: cancel, slots: make(chan struct{}, askParallel)}
@@ -140,8 +140,8 @@ func (d *Desk) Find(ctx context.Context, code names.Code, peers []peer.AddrInfo,
 	f.group.Go(func() { f.keepAskingLAN(search) })
 	f.group.Go(func() { f.searchDHTs(search) })
 	absent, silent := f.awaitEnd(search, news.Limit)
-	isTimeOver := search.Err() == nil || errors.Is(ctx.Err(), context.DeadlineExceeded)
-	cancel()
+	expire() // unlike cancel, it lets a meeting in the Mainline DHT continue in the caller's next search
+	isTimeOver := errors.Is(search.Err(), context.DeadlineExceeded)
 	f.group.Wait()
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -11,6 +12,8 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
+	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/nodetest"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -59,6 +62,30 @@ func TestASenderWhoseConnectionEndsIsAskedAgain(t *testing.T) {
 			t.Errorf("Find = %+v, %v after %d attempts", got, err, asked.Load())
 		}
 	})
+}
+
+// A meeting in the Mainline DHT outlasts a search only if that has timed out. A dial shows how the search has ended.
+func TestTheLimitOfASearchIsATimeout(t *testing.T) {
+	mute, err := manet.Listen(ma.StringCast("/ip4/127.0.0.1/tcp/0"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer mute.Close()
+
+	n, err := node.New(t.Context(), node.Config{NoMulticast: true, NoDHT: true, Listen: []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/tcp/0")}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer n.Close()
+	bob := openDesk(t, n)
+	_, code := makeOffer(t, bob)
+
+	ann, _ := peers(t)
+	given := []peer.AddrInfo{{ID: ann, Addrs: []ma.Multiaddr{mute.Multiaddr()}}}
+	_, err = bob.Find(t.Context(), code, given, SearchNews{Limit: 100 * time.Millisecond})
+	if !errors.Is(err, report.ErrNotFound) || strings.Contains(err.Error(), context.Canceled.Error()) {
+		t.Errorf("Find = %v, want ErrNotFound without a cancelled dial", err)
+	}
 }
 
 // A connection can end between the proof of a code and the request for the offer's files.
