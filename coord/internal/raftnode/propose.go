@@ -197,7 +197,7 @@ func (q *proposals) takeBatch() []*proposal {
 }
 
 func (n *Node) awaitApplyOutcome(f raft.ApplyFuture) outcome {
-	err := f.Error()
+	err := n.errorOf(f)
 	if err == nil {
 		if r, ok := f.Response().(pinset.Result); ok {
 			return outcome{result: r}

@@ -304,7 +304,7 @@ func (n *Node) Closed() <-chan struct{} { return n.closed }
 func (n *Node) stopRaftAndCloseLog(handOver bool) error {
 	if handOver && n.Leads() && n.HasOtherVoters() && !n.Log.Hangs() {
 		defer n.acks.markTransferRunning()()
-		awaitFutureWithTimeout(handOverTimeout, n.Raft.LeadershipTransfer())
+		n.awaitFutureWithTimeout(handOverTimeout, n.Raft.LeadershipTransfer())
 	}
 	n.Log.SetCommitted(n.Raft.AppliedIndex())
 
@@ -314,7 +314,7 @@ func (n *Node) stopRaftAndCloseLog(handOver bool) error {
 	var err error
 	go func() { // this goroutine ends with the hanging write, or with the process
 		defer close(n.closed)
-		awaitFutureWithTimeout(shutdownTimeout, shutdown)
+		n.awaitFutureWithTimeout(shutdownTimeout, shutdown)
 		n.acks.Close() // closes streams that were opened in the meantime
 		n.logRuns.Wait()
 		err = n.Log.Close()
@@ -331,34 +331,6 @@ func (n *Node) stopRaftAndCloseLog(handOver bool) error {
 		}
 	}
 }
-
-func awaitFutureWithTimeout(d time.Duration, f raft.Future) error {
-	ctx, cancel := context.WithTimeout(context.Background(), d)
-	defer cancel()
-	return awaitFuture(ctx, f)
-}
-
-// awaitFuture waits for a future until ctx ends. Its goroutine continues until the future is complete, at the
-// latest when Raft is shut down.
-func awaitFuture(ctx context.Context, f raft.Future) error {
-	done := make(chan error, 1)
-	go func() { done <- f.Error() }()
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-// awaitCall is awaitFuture for a call that blocks while Raft's main loop hangs in a write.
-func awaitCall(ctx context.Context, call func() raft.Future) error {
-	return awaitFuture(ctx, lateFuture(call))
-}
-
-type lateFuture func() raft.Future
-
-func (f lateFuture) Error() error { return f().Error() }
 
 // Change is a change of one member in Raft's configuration.
 type Change int
@@ -388,14 +360,14 @@ func (n *Node) Configure(ctx context.Context, c Change, p pinset.Peer) error {
 
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
-	return wrapLostLeadership(awaitFuture(ctx, f))
+	return wrapLostLeadership(n.awaitFuture(ctx, f))
 }
 
 func (n *Node) TransferLeadership(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
 	defer cancel()
 	defer n.acks.markTransferRunning()()
-	return wrapLostLeadership(awaitFuture(ctx, n.Raft.LeadershipTransfer()))
+	return wrapLostLeadership(n.awaitFuture(ctx, n.Raft.LeadershipTransfer()))
 }
 
 // TransferLeadershipToAny transfers leadership to a random voter. TransferLeadership uses the most up-to-date
@@ -410,7 +382,7 @@ func (n *Node) TransferLeadershipToAny(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
 	defer cancel()
 	defer n.acks.markTransferRunning()()
-	return wrapLostLeadership(awaitFuture(ctx, n.Raft.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(to))))
+	return wrapLostLeadership(n.awaitFuture(ctx, n.Raft.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(to))))
 }
 
 // Server is a member in Raft's configuration.

@@ -56,7 +56,7 @@ func (n *Node) Fence(ctx context.Context) error {
 		return nil
 	}
 	f := n.Raft.Barrier(enqueueTimeout)
-	if err := awaitFuture(ctx, f); err != nil {
+	if err := n.awaitFuture(ctx, f); err != nil {
 		return wrapLostLeadership(err)
 	}
 	if n.Raft.CurrentTerm() != term {
@@ -74,7 +74,7 @@ func (n *Node) Fence(ctx context.Context) error {
 func (n *Node) verifyLeadership(ctx context.Context, term uint64) error {
 	since := time.Now()
 	self := raft.ServerID(n.acks.LocalAddr())
-	if err := awaitCall(ctx, n.Raft.VerifyLeader); err != nil {
+	if err := n.awaitCall(ctx, n.Raft.VerifyLeader); err != nil {
 		return wrapLostLeadership(err)
 	}
 	// Raft has sent new heartbeats, or sends them after the answers to earlier ones. Wait until a quorum has

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,6 +16,13 @@ import (
 // lone runs a group with a single voter until the test ends. It returns after the election.
 func lone(t *testing.T) *Node {
 	t.Helper()
+	n, _ := startLone(t)
+	return n
+}
+
+// startLone is like lone. stop ends the group early.
+func startLone(t *testing.T) (_ *Node, stop func()) {
+	t.Helper()
 	log := slog.New(slog.DiscardHandler)
 	n, err := Open(Config{Group: pinset.Digest{1}, Dir: t.TempDir(), Log: log, Carrier: NewStreams(peer.ID("lone"), RPCTimeout, log, nil),
 		Bootstrap: true, Votes: func(pinset.Peer) bool { return true }, OnMembers: func() {}})
@@ -24,18 +32,19 @@ func lone(t *testing.T) *Node {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(ctx) }()
-	t.Cleanup(func() {
+	stop = sync.OnceFunc(func() {
 		cancel()
 		if err := errors.Join(<-ended, n.Close(false)); err != nil {
 			t.Errorf("stop: %v", err)
 		}
 	})
+	t.Cleanup(stop)
 	select {
 	case <-n.Raft.LeaderCh():
 	case <-time.After(time.Minute):
 		t.Fatal("the only voter does not lead")
 	}
-	return n
+	return n, stop
 }
 
 func TestFounderDoesNotWaitForTheElectionTimeout(t *testing.T) {
