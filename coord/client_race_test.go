@@ -10,8 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// TestManyAskAtOnce uses the real clock, because the race detector does not support synctest with many
-// goroutines (golang/go#78156).
+// TestManyAskAtOnce uses the real clock, so that the race detector can watch it on several processors (golang/go#78156).
 func TestManyAskAtOnce(t *testing.T) {
 	testset.Long(t, "waits for seconds")
 	if testing.Short() {

@@ -2,6 +2,7 @@ package coord
 
 import (
 	"errors"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,13 +13,18 @@ import (
 
 const year = 365 * 24 * time.Hour
 
-// newClockTest returns a world with one peer, whose clock can be set wrong.
-func newClockTest(t *testing.T) (w *world, id GroupID, set func(wrong time.Duration)) {
-	w = newWorld(t, 1)
+// newClockTest returns a world whose first peer has a group, and a clock that can be set wrong.
+func newClockTest(t *testing.T, peers int) (w *world, id GroupID, set func(wrong time.Duration)) {
+	var wrong atomic.Int64
+	wall := func() time.Time { return time.Now().Add(time.Duration(wrong.Load())) }
+	w = newWorldOf(t, peers, func(i int, p *testPeer) {
+		if i == 0 {
+			p.prepare = func(c *Coord) { c.wall = wall }
+		}
+	})
+
 	id = w.createGroup(1)[0].ID()
-	wrong := time.Duration(0)
-	w.peers[0].wall = func() time.Time { return time.Now().Add(wrong) }
-	return w, id, func(d time.Duration) { wrong = d }
+	return w, id, func(d time.Duration) { wrong.Store(int64(d)) }
 }
 
 func (w *world) pinFor(id GroupID, name string, d time.Duration) {
@@ -57,7 +63,7 @@ func TestWrongClockDropsNothing(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w, id, set := newClockTest(t)
+				w, id, set := newClockTest(t, 1)
 				set(c.made)
 				time.Sleep(5 * time.Second)
 				w.pinFor(id, "a", 10*time.Minute)
@@ -84,7 +90,7 @@ func TestWrongClockDropsNothing(t *testing.T) {
 // An old pin, made when the clock was decades behind, does not delay the expiry of others.
 func TestOldPinDoesNotDelayExpiryOfOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, id, set := newClockTest(t)
+		w, id, set := newClockTest(t, 1)
 		set(-20 * year)
 		time.Sleep(5 * time.Second)
 		w.pinFor(id, "long", time.Hour)
@@ -112,17 +118,15 @@ func TestInvitationLifetimeIgnoresWrongClocks(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, 2)
-				w.createGroup(1)
-				wrong := c.made
-				w.peers[0].wall = func() time.Time { return time.Now().Add(wrong) }
+				w, id, set := newClockTest(t, 2)
+				set(c.made)
 				time.Sleep(5 * time.Second)
-				token, err := w.peers[0].Client(w.peers[0].Groups()[0].ID()).Invite(t.Context(), AsReader, time.Hour)
+				token, err := w.peers[0].Client(id).Invite(t.Context(), AsReader, time.Hour)
 				if err != nil {
 					t.Fatal(err)
 				}
 				time.Sleep(5 * time.Second)
-				wrong = c.used
+				set(c.used)
 				time.Sleep(c.after)
 				if _, err := w.peers[1].Join(t.Context(), token, "", MemberOptions{Capacity: 1 << 30}); (err == nil) != c.works || (err != nil && !errors.Is(err, ErrToken)) {
 					t.Errorf("join: %v, want it to work: %v", err, c.works)

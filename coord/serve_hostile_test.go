@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -87,7 +88,7 @@ func TestLearnerIsRefusedInRaft(t *testing.T) {
 		term := n.Term()
 		trans := raftnode.NewStreams(w.peers[3].n.ID(), raftnode.RPCTimeout, slog.New(slog.DiscardHandler), nil) // it does not dial
 		trans.SetHeartbeatHandler(nil)
-		answered := 0
+		var answered atomic.Int32
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan struct{})
 		defer func() {
@@ -101,7 +102,7 @@ func TestLearnerIsRefusedInRaft(t *testing.T) {
 			for {
 				select {
 				case rpc := <-trans.Consumer():
-					answered++
+					answered.Add(1)
 					rpc.Respond(&raft.AppendEntriesResponse{Term: 1 << 40, LastLog: 1}, nil)
 				case <-ctx.Done():
 					return
@@ -113,7 +114,7 @@ func TestLearnerIsRefusedInRaft(t *testing.T) {
 				trans.Serve(ctx, s)
 			}
 		})
-		w.eventually("it is asked", func() bool { return answered > 10 })
+		w.eventually("it is asked", func() bool { return answered.Load() > 10 })
 		w.pin(0, groups[0].ID(), "a")
 		for range 20 {
 			if _, _, err := w.peers[lead].Client(groups[0].ID()).Members(t.Context(), ReadOptions{}); err != nil {
