@@ -13,7 +13,7 @@ import (
 
 const year = 365 * 24 * time.Hour
 
-// newClockTest returns a world whose first peer has a group, and a clock that can be set wrong.
+// newClockTest starts peers, and creates a group on the first one. set makes the clock of that peer wrong.
 func newClockTest(t *testing.T, peers int) (w *world, id GroupID, set func(wrong time.Duration)) {
 	var wrong atomic.Int64
 	wall := func() time.Time { return time.Now().Add(time.Duration(wrong.Load())) }

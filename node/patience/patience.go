@@ -37,7 +37,7 @@ func WithTimeout(parent context.Context, d time.Duration) (context.Context, cont
 	return ctx, func() { cancel(); free() }
 }
 
-// WithExpiry returns a context for a wait whose length is not known in advance. expire ends it with context.DeadlineExceeded.
+// WithExpiry returns a context that times out when the caller calls expire. Its error is then context.DeadlineExceeded.
 func WithExpiry(parent context.Context) (_ context.Context, expire func(), cancel context.CancelFunc) {
 	inner, end := context.WithCancelCause(parent)
 	w := &wait{inner, make(chan struct{})}
