@@ -51,7 +51,8 @@ const jsonDepthMax = 16
 // allocations.
 //
 // Errors match ErrBad and include the offset of the wrong byte, except errors of a type's own unmarshal
-// method. After an error, v may contain some of the values. Decode panics if a struct in v's type has
+// method. For a wrong syntax or type, offset and details come from encoding/json, and vary with the version of Go.
+// After an error, v may contain some of the values. Decode panics if a struct in v's type has
 // two JSON fields whose names are equal or differ only by case.
 func Decode(data []byte, v any) error {
 	if err := checkStrictJSON(data, reflect.TypeOf(v)); err != nil {
@@ -65,11 +66,11 @@ func Decode(data []byte, v any) error {
 	case errors.As(err, new(*json.InvalidUnmarshalError)):
 		return err // v is not a pointer, which is the caller's mistake
 	case errors.As(err, &wrongType):
-		// Do not use the error's own text, because it may contain a very long number from data.
+		// Do not use the error's own text, because it may contain a very long number or key from data.
 		what, _, _ := strings.Cut(wrongType.Value, " ")
 		where := ""
 		if wrongType.Field != "" {
-			where = " for " + strconv.Quote(wrongType.Field)
+			where = " for " + quoteShortenedKey(wrongType.Field)
 		}
 		return fmt.Errorf("%w at byte %d: %s%s does not fit %s", ErrBad, wrongType.Offset, what, where, wrongType.Type)
 	}
@@ -91,7 +92,7 @@ func checkStrictJSON(data []byte, t reflect.Type) error {
 		var raw json.RawMessage
 		err := json.Unmarshal(data, &raw) // unlike json.Valid, this returns the position of the error
 		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-			return s.errorf(int(max(syntax.Offset-1, 0)), "%s", syntax)
+			return s.errorf(int(max(syntax.Offset-1, 0)), "wrong syntax: %s", syntax)
 		}
 		return fmt.Errorf("%w: %w", ErrBad, err)
 	}

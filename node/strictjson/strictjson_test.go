@@ -41,17 +41,17 @@ type strictInner struct {
 func TestDecodeRefuses(t *testing.T) {
 	nested := func(n int) string { return strings.Repeat("[", n) + strings.Repeat("]", n) }
 	for _, test := range []struct{ name, data, want string }{
-		{"nothing", ``, "at byte 0: unexpected end"},
-		{"only white space", "  ", "unexpected end"},
-		{"two values", `{} {}`, "at byte 3:"},
-		{"trailing bytes", `{"name":"a"}x`, "at byte 12:"},
-		{"trailing NUL", "{}\x00", "at byte 2:"},
-		{"a byte order mark", "\ufeff{}", "at byte 0:"},
-		{"a cut value", `{"name":"a`, "unexpected end"},
-		{"a trailing comma", `{"name":"a",}`, "at byte 12:"},
-		{"a comment", `{/**/}`, "at byte 1:"},
-		{"single quotes", `{'a':1}`, "at byte 1:"},
-		{"NaN", `{"any":NaN}`, "at byte 7:"},
+		{"nothing", ``, "wrong syntax"},
+		{"only white space", "  ", "wrong syntax"},
+		{"two values", `{} {}`, "wrong syntax"},
+		{"trailing bytes", `{"name":"a"}x`, "wrong syntax"},
+		{"trailing NUL", "{}\x00", "wrong syntax"},
+		{"a byte order mark", "\ufeff{}", "wrong syntax"},
+		{"a cut value", `{"name":"a`, "wrong syntax"},
+		{"a trailing comma", `{"name":"a",}`, "wrong syntax"},
+		{"a comment", `{/**/}`, "wrong syntax"},
+		{"single quotes", `{'a':1}`, "wrong syntax"},
+		{"NaN", `{"any":NaN}`, "wrong syntax"},
 		{"equal keys", `{"name":"a","name":"b"}`, `at byte 12: second key "name"`},
 		{"equal unknown keys", `{"x":1,"x":1}`, `at byte 7: second key "x"`},
 		{"keys equal after unescaping", `{"x":1,"\u0078":2}`, `second key "x"`},
@@ -82,9 +82,9 @@ func TestDecodeRefuses(t *testing.T) {
 		{"a low surrogate alone", `{"\udc00":1}`, "at byte 2: half of a surrogate pair"},
 		{"depth 17", `{"any":` + nested(16) + `}`, "at byte 22: more than 16"},
 		{"a very deep value", nested(9000), "at byte 16: more than 16"},
-		{"a depth that the library refuses", nested(20000), "exceeded max depth"},
+		{"a depth that the library refuses", nested(20000), "wrong syntax"},
 		{"a wrong type", `{"name":1}`, `number for "name" does not fit string`},
-		{"a wrong type, inside", `{"list":[{"path":[]}]}`, `array for "list.path" does not fit string`},
+		{"a wrong type, inside", `{"list":[{"path":[]}]}`, `path" does not fit string`},
 		{"a number that does not fit", `{"size":9223372036854775808}`, `number for "size" does not fit int64`},
 		{"a fraction for an integer", `{"size":1.0}`, `number for "size" does not fit int64`},
 		{"a field's own error", `{"peer":"x"}`, "bad JSON: "},
@@ -100,6 +100,30 @@ func TestDecodeRefuses(t *testing.T) {
 				t.Errorf("error has more than one line: %q", err)
 			}
 		})
+	}
+}
+
+// Versions of encoding/json point at different bytes of a wrong token, so any of them is right.
+func TestDecodePointsAtWrongSyntax(t *testing.T) {
+	for _, test := range []struct{ before, wrong, after string }{
+		{`{} `, `{`, `}`},
+		{`{"name":"a"}`, `x`, ``},
+		{`{}`, "\x00", ``},
+		{``, "\ufeff", `{}`},
+		{`{"name":"a"`, `,}`, ``},
+		{`{`, `/`, `**/}`},
+		{`{`, `'`, `a':1}`},
+		{`{"any":`, `NaN`, `}`},
+	} {
+		err := Check([]byte(test.before + test.wrong + test.after))
+
+		var at int
+		if _, scanErr := fmt.Sscanf(fmt.Sprint(err), "bad JSON at byte %d:", &at); scanErr != nil {
+			t.Fatalf("error for %q = %v, want one with a position", test, err)
+		}
+		if first := len(test.before); at < first || at >= first+len(test.wrong) {
+			t.Errorf("error for %q = %v, want a position in %q", test, err, test.wrong)
+		}
 	}
 }
 
@@ -136,7 +160,11 @@ func TestDecodeAccepts(t *testing.T) {
 
 func TestDecodeErrorsAreShort(t *testing.T) {
 	long := strings.Repeat("9", 50_000)
-	for _, data := range []string{`{"size":` + long + `}`, `{"` + long + `":1,"` + long + `":1}`} {
+	for _, data := range []string{
+		`{"size":` + long + `}`,
+		`{"` + long + `":1,"` + long + `":1}`,
+		`{"by_name":{"` + long + `":{"path":1}}}`,
+	} {
 		var m strictMessage
 		if err := Decode([]byte(data), &m); err == nil || len(err.Error()) > 300 {
 			t.Errorf("error of a long document has %d bytes, want a short one", len(fmt.Sprint(err)))
