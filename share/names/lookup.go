@@ -21,9 +21,7 @@ import (
 //
 // It returns a [*NameError] if s is not valid UTF-8, or if its lookup form is empty.
 //
-// The tables are those of golang.org/x/text: Unicode 15.0 up to Go 1.26, 17.0 in later versions. Unicode
-// never changes the forms of assigned characters. So peers with different tables compute different keys only
-// for names with characters that one of the tables lacks.
+// A character that is newer than Unicode 15.0 stays as it is, with each version of Go.
 //
 // Source: Unicode 15.0, section 3.13, definitions D145 to D147, which also decompose first. Unicode's own
 // NFKC_Casefold differs, because its result is in NFC.
@@ -81,7 +79,7 @@ func isASCII(s string) bool {
 // CaseFolding.txt folds them all to upper case, because Unicode had no lower-case Cherokee letters for 16
 // years.
 func foldCase(s string) string {
-	return strings.Map(cherokeeUpper, cases.Fold().String(s))
+	return strings.Map(cherokeeUpper, mapKnownRuns(s, cases.Fold().String))
 }
 
 func cherokeeUpper(r rune) rune {
@@ -140,6 +138,11 @@ func normalForm(f norm.Form, s string) string {
 	if isASCII(s) {
 		return s
 	}
+	return mapKnownRuns(s, func(run string) string { return normalizeRun(f, run) })
+}
+
+// normalizeRun is normalForm for a text of known characters; see isKnown.
+func normalizeRun(f norm.Form, s string) string {
 	const graphemeJoiner = "\u034f"
 	normal := f.String(s)
 	if strings.Count(normal, graphemeJoiner) == strings.Count(s, graphemeJoiner) {

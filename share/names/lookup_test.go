@@ -68,7 +68,7 @@ func overUnicode(t *testing.T) {
 func TestLookupIsIdempotentOverUnicode(t *testing.T) {
 	overUnicode(t)
 	for r := rune(0); r <= unicode.MaxRune; r++ {
-		if !utf8.ValidRune(r) {
+		if !utf8.ValidRune(r) || !isKnown(r) {
 			continue
 		}
 		for _, c := range contextsOf(r) {
@@ -94,7 +94,7 @@ func TestLookupIgnoresCaseOverUnicode(t *testing.T) {
 	overUnicode(t)
 	upper, lower := cases.Upper(language.Und), cases.Lower(language.Und)
 	for r := rune(0); r <= unicode.MaxRune; r++ {
-		if !utf8.ValidRune(r) || !unicode.IsLetter(r) {
+		if !utf8.ValidRune(r) || !unicode.IsLetter(r) || !isKnown(r) {
 			continue
 		}
 		for _, c := range contextsOf(r) {
@@ -103,7 +103,7 @@ func TestLookupIgnoresCaseOverUnicode(t *testing.T) {
 				if !unicode.IsLetter(o) {
 					continue // U+0345 is a mark and is reordered with other marks; iota is not
 				}
-				if got := lookupForm(c.before + string(o) + c.after); got != want {
+				if got := lookupForm(c.before + string(o) + c.after); got != want && isKnown(o) {
 					t.Errorf("lookup form with U+%04X for U+%04X after %+q before %+q = %+q, want %+q", o, r, c.before, c.after, got, want)
 				}
 			}
@@ -112,7 +112,7 @@ func TestLookupIgnoresCaseOverUnicode(t *testing.T) {
 			continue
 		}
 		want := lookupForm(string(r))
-		if r != 'ı' { // its upper case is I, and the lower case of I is i, except in Turkish and Azeri
+		if r != 'ı' && isKnown(unicode.ToUpper(r)) { // its upper case is I, and the lower case of I is i, except in Turkish and Azeri
 			if got := lookupForm(upper.String(string(r))); got != want {
 				t.Errorf("lookup form of upper case of U+%04X = %+q, want %+q", r, got, want)
 			}
@@ -142,9 +142,6 @@ func TestLookupFormRefuses(t *testing.T) {
 }
 
 func TestIgnorableIsTheUnicodeProperty(t *testing.T) {
-	if unicode.Version != "15.0.0" {
-		t.Skipf("counted for Unicode 15.0.0, not %s", unicode.Version)
-	}
 	count := 0
 	for r := rune(0); r <= unicode.MaxRune; r++ {
 		if isIgnorable(r) {

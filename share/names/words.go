@@ -32,6 +32,9 @@ func WordsOf(form string) []string {
 	}
 	for _, r := range form {
 		switch {
+		case !isKnown(r):
+			flush()
+			continue
 		case unicode.IsMark(r) && len(run) > 0:
 			run = append(run, r) // a mark belongs to the letter before it
 			continue
@@ -71,7 +74,7 @@ func IndexWords(form string) []string {
 		return words
 	}
 	for _, r := range form {
-		if isUnspacedScript(r) && !unicode.IsMark(r) {
+		if isKnown(r) && isUnspacedScript(r) && !unicode.IsMark(r) {
 			words = append(words, string(r))
 		}
 	}
