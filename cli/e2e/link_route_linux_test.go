@@ -117,18 +117,13 @@ func TestLinkFindsTheBestWay(t *testing.T) {
 				if b, ok := v.(*lab.Chromium); ok && c.permitted {
 					b.Must("Browser.grantPermissions", lab.Event{"permissions": []string{"localNetworkAccess", "localNetwork", "loopbackNetwork"}}, nil)
 				}
-				for try := 1; ; try++ { // on a busy machine, hole punching may fail because of bad timing
-					replaceRouter(home, c.router)
-					took := receive(t, v, c.link, c.original)
-					carried := home.Counters(home.Router)["relayed"].Bytes
-					t.Logf("%s: %v, %d KiB through the relay", c.way, took.Round(time.Millisecond), carried>>10)
-					if (carried > size/2) == c.relayed {
-						break
-					}
-					if try == 3 {
-						t.Errorf("%s: %d of %d bytes came through the relay", c.way, carried, size)
-						break
-					}
+
+				replaceRouter(home, c.router)
+				took := receive(t, v, c.link, c.original)
+				carried := home.Counters(home.Router)["relayed"].Bytes
+				t.Logf("%s: %v, %d KiB through the relay", c.way, took.Round(time.Millisecond), carried>>10)
+				if (carried > size/2) != c.relayed {
+					t.Errorf("%s: %d of %d bytes came through the relay", c.way, carried, size)
 				}
 			}
 		})

@@ -37,19 +37,30 @@ func TestHomesMeetThroughIPFS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Other nodes see only a hash that p2pshare derives from the content ID.
-	hashed, err := multihash.Sum(append([]byte("p2pshare/public/1\x00"), id.Multihash()...), multihash.SHA2_256, sha256.Size)
-	if err != nil {
-		t.Fatal(err)
-	}
 	providers := func(key multihash.Multihash) string {
-		return nodes[5].Run(t, "routing", "findprovs", "-n", "1", share.KeyCID(key))
+		return nodes[5].Run(t, "routing", "findprovs", share.KeyCID(key))
 	}
-	for deadline := time.Now().Add(30 * time.Second); providers(hashed) == ""; lab.Pause(t.Context(), lab.LookEvery) {
-		if time.Now().After(deadline) {
-			t.Fatal("the content is not announced after 30 s")
+	awaitProvider := func(p *lab.Process, key multihash.Multihash) {
+		t.Helper()
+		// Other nodes see only a hash that p2pshare derives from the key.
+		hashed, err := multihash.Sum(append([]byte("p2pshare/public/1\x00"), key...), multihash.SHA2_256, sha256.Size)
+		lab.NoError(t, err)
+
+		deadline := time.Now().Add(lab.CommandMax)
+		for !strings.Contains(providers(hashed), p.ID()) {
+			if time.Now().After(deadline) {
+				t.Fatalf("%s has not announced %s after %v", p.ID(), key, lab.CommandMax)
+			}
+			lab.Pause(t.Context(), lab.LookEvery)
 		}
 	}
+	awaitShare := func(p *lab.Process) {
+		t.Helper()
+		awaitProvider(p, share.Name("talk.mp4").Key())
+		awaitProvider(p, id.Multihash())
+	}
+
+	awaitShare(publisher)
 	if found := providers(id.Multihash()); found != "" {
 		t.Errorf("who looks for the content in IPFS is sent to %s, which does not speak its protocol", found)
 	}
@@ -61,18 +72,11 @@ func TestHomesMeetThroughIPFS(t *testing.T) {
 		t.Errorf("sources = %v, want one via direct", sources)
 	}
 
-	bob.Serve(t, "daemon")
+	seeder := bob.Serve(t, "daemon")
 	bob.Must(t, "get", "talk.mp4", "--force")
 	publisher.End(t, os.Interrupt)
-	for deadline := time.Now().Add(lab.CommandMax); ; lab.Pause(t.Context(), lab.LookEvery) { // until Bob has announced his copy
-		r := carol.Run(t, "get", publisher.ID()+"/talk.mp4")
-		if r.Code == 0 {
-			break
-		}
-		if (r.Code != 3 && r.Code != 7) || time.Now().After(deadline) {
-			t.Fatalf("get: exit %d\n%s", r.Code, r.Stderr)
-		}
-	}
+	awaitShare(seeder)
+	carol.Must(t, "get", publisher.ID()+"/talk.mp4")
 	lab.CheckSame(t, path, filepath.Join(carol.Dir, "talk.mp4"))
 
 	lab.WriteRandom(t, filepath.Join(bob.Dir, "letter"), 10*lab.KiB, "letter")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/e2e/lab"
+	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 // meetMax is the maximum duration of a download between two homes.
@@ -53,21 +54,20 @@ func TestPeersBehindNATsReachEachOther(t *testing.T) {
 				t.Run(fmt.Sprintf("%s to %s", sharer, getter), func(t *testing.T) {
 					t.Parallel() // they mostly wait for each other
 					want := strings.Fields(ways[row])[column]
-					way := ""
-					took := time.Duration(0)
-					for range 3 { // on a busy machine, hole punching may fail because of bad timing
+					testset.MeasuredWithin(t, meetMax, "get", func() time.Duration {
 						bob := lab.NewPeer(t, flags...)
 						bob.Netns = getters[column]
 						began := time.Now()
 						r := bob.Run(t, "get", fileOf(row))
-						way = connectionType(r)
-						took = time.Since(began)
+						took := time.Since(began)
+
+						way := connectionType(r)
 						results[row][column] += fmt.Sprintf("%s %.1f s  ", way, took.Seconds())
-						if r.Code == 0 && (way == "direct" || way == want) && took <= meetMax {
-							return
+						if way != "direct" && way != want {
+							t.Errorf("get: %s, want %s\n%s", way, want, r.Stderr)
 						}
-					}
-					t.Errorf("%swant %s within %v", results[row][column], want, meetMax)
+						return took
+					})
 				})
 			}
 		}

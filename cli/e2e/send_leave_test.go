@@ -55,12 +55,16 @@ func leaveFiles(t *testing.T, p *lab.Peer, at *member, span string, args ...stri
 // listLeftFiles returns the encrypted files of sealed offers in a data directory.
 func listLeftFiles(t *testing.T, p *lab.Peer) (paths []string) {
 	t.Helper()
-	filepath.WalkDir(filepath.Join(p.Home, "sealed", "left"), func(path string, e fs.DirEntry, err error) error {
+	err := filepath.WalkDir(filepath.Join(p.Home, "sealed", "left"), func(path string, e fs.DirEntry, err error) error {
+		if errors.Is(err, fs.ErrNotExist) { // the peer deletes a folder with its last offer
+			return nil
+		}
 		if err == nil && e.Type().IsRegular() {
 			paths = append(paths, path)
 		}
-		return nil
+		return err
 	})
+	lab.NoError(t, err)
 	return paths
 }
 
@@ -114,6 +118,9 @@ func TestLeave(t *testing.T) {
 	secret := map[string][]byte{"marker": marker, "name": []byte(name), "text": []byte(text), "code": []byte(strings.Join(words[1:], "-"))}
 	if left := listLeftFiles(t, ann); len(left) > 0 {
 		t.Errorf("the sender still has %v", left)
+	}
+	if len(listLeftFiles(t, nas.Peer)) == 0 {
+		t.Fatal("the holder has no files, so the checks that they are deleted would prove nothing")
 	}
 	nas.findTexts(t, "after everything was left", secret)
 	line := awaitLeft(t, nas.Peer, "waiting")

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"io/fs"
 	"os"
@@ -10,10 +11,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/cli/e2e/lab"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/nodetest"
 	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/share"
 )
 
 // TestFivePeers is a complete scenario. With a bootstrap peer, two peers add files, and two others download
@@ -158,18 +163,38 @@ func TestNamesAreFoundAfterTheBootstrapPeerRestarts(t *testing.T) {
 		ann.Must(t, "add", name)
 		boot.End(t, sig)
 		boot = home.Serve(t, "bootstrap")
+
 		// ann's record is lost if the bootstrap peer had not stored it. It returns when ann is connected again.
-		for deadline := time.Now().Add(lab.CommandMax); ; lab.Pause(t.Context(), lab.LookEvery) {
-			r := bob.Run(t, "get", name)
-			if r.Code == 0 {
-				break
-			}
-			if r.Code != 3 || time.Now().After(deadline) {
-				t.Fatalf("get %s: exit %d\n%s", name, r.Code, r.Stderr)
-			}
-		}
+		awaitAnnouncement(t, boot, share.Name(name))
+		bob.Must(t, "get", name)
 		lab.CheckSame(t, filepath.Join(ann.Dir, name), filepath.Join(bob.Dir, name))
 	}
+}
+
+// awaitAnnouncement waits until the DHT of a bootstrap peer has a provider for a name. It asks as a visitor, which stores
+// no records.
+func awaitAnnouncement(t *testing.T, boot *lab.Process, name share.Name) {
+	t.Helper()
+	entry, err := peer.AddrInfoFromString(boot.Addr(t))
+	lab.NoError(t, err)
+	visitor, err := node.New(t.Context(), node.Config{
+		Role:        node.RoleVisitor,
+		Listen:      []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/tcp/0")},
+		Bootstrap:   []peer.AddrInfo{*entry},
+		NoMulticast: true,
+	})
+	lab.NoError(t, err)
+	defer visitor.Close()
+	defer nodetest.Run(t, []*node.Node{visitor})()
+
+	ctx, cancel := context.WithTimeout(t.Context(), lab.CommandMax)
+	defer cancel()
+	for ; ctx.Err() == nil; lab.Pause(ctx, lab.LookEvery) {
+		for range visitor.FindProviders(ctx, name.Key()) {
+			return
+		}
+	}
+	t.Fatalf("%s is not announced after %v", name, lab.CommandMax)
 }
 
 func TestInterruptedGetResumes(t *testing.T) {
