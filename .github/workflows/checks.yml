@@ -16,13 +16,14 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, windows-latest]
+        go: ["1.26", stable] # the oldest and the newest Go that the README allows
     runs-on: ${{ matrix.os }}
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-go@v7
         with:
-          go-version: "1.26" # as in the image below
+          go-version: ${{ matrix.go }}
       - run: go test ./...
 
   checks:
