@@ -35,6 +35,7 @@ func TestAddNamesFilesByTheirBLAKE3(t *testing.T) {
 		s := addTo(t, l, path, AddOptions{})
 		want := report.Share{Name: names.Name(name), ID: blake3.Sum256(data), Kind: names.KindFile, Size: int64(size), Files: 1, Path: path, State: report.StateShared, Added: s.Added}
 		want.Private = sharetest.Umask(t)&0o044 != 0
+		want.Mtime = s.Mtime
 		if diff := cmp.Diff(want, s); diff != "" {
 			t.Errorf("Add of %d bytes (-want +got):\n%s", size, diff)
 		}

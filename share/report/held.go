@@ -88,6 +88,9 @@ type Manifest struct {
 	Private bool `json:"private,omitempty"`
 	// Executable is true for a single file that its owner may run.
 	Executable bool `json:"executable,omitempty"`
+	// Mtime is the modification time of a single file in Unix nanoseconds; 0: unknown. Times before 1970 and after 2200 are
+	// encoded as in the attributes of a directory.
+	Mtime int64 `json:"mtime,omitempty"`
 	// LinkedSize is as in Share. It is only a claim, for lists.
 	LinkedSize int64 `json:"linked_size,omitempty"`
 	// Until is when the publisher removes the share, by its own clock. Left out: never, or the manifest is from an earlier version.

@@ -88,6 +88,8 @@ type OfferItem struct {
 	Private bool `json:"private,omitempty"`
 	// for a file: true if its owner may run it
 	Executable bool `json:"executable,omitempty"`
+	// for a file: its modification time in Unix nanoseconds, encoded as in a manifest; left out: unknown
+	Mtime int64 `json:"mtime,omitempty"`
 	// for a directory: the part of the size that repeats files behind symbolic links
 	LinkedSize int64 `json:"linked_size,omitempty"`
 	// number of files that the item has; left out: none, or unknown

@@ -203,6 +203,8 @@ type Share struct {
 	Private bool `json:"private,omitempty"`
 	// Executable is true for a single file that its owner may run.
 	Executable bool `json:"executable,omitempty"`
+	// Mtime is the modification time of a single file that the user has added, as in Manifest; 0: unknown.
+	Mtime int64 `json:"mtime,omitempty"`
 	// Watched: changes at Path are shared automatically while Run runs; see Library.Watching.
 	Watched bool `json:"watched,omitempty"`
 	// HeldBack names the closed network to which the share belongs, while this peer is not in it. Other peers then can't find

@@ -184,6 +184,7 @@ func (t *offerDownload) describeItem(i int, item report.OfferItem, number int) d
 		Attrs:      item.Attrs,
 		Private:    item.Private,
 		Executable: item.Executable,
+		Mtime:      item.Mtime,
 
 		Sender:       t.sender,
 		Table:        t.table,

@@ -34,6 +34,9 @@ func (a *addJob) republishUnchanged(ctx context.Context, s report.Share, info fs
 	if s.ID != old.ID || s.Attrs != old.Attrs || s.Files != old.Files {
 		return report.Share{}, catalog.ErrChanged
 	}
+	if a.watch != nil && s.Mtime != old.Mtime { // a check of the file may have recorded its new time already
+		return report.Share{}, catalog.ErrChanged
+	}
 	if err := ctx.Err(); err != nil {
 		return report.Share{}, err
 	}

@@ -30,8 +30,7 @@ func (a *addJob) hashSingleFile(ctx context.Context, s *report.Share, info fs.Fi
 		}
 		if ok {
 			a.progress.Add(now.Size)
-			s.ID = h.Record.ID
-			s.Size = now.Size
+			setFileVersion(s, h.Record, info)
 			return a.addToBatch(h)
 		}
 	}
@@ -48,8 +47,7 @@ func (a *addJob) hashSingleFile(ctx context.Context, s *report.Share, info fs.Fi
 			return err
 		}
 		if h, ok := a.keepVersionBeforeGrowth(ctx, a.path, now); ok {
-			s.ID = h.Record.ID
-			s.Size = h.Record.Identity.Size
+			setFileVersion(s, h.Record, info)
 			return a.addToBatch(h)
 		}
 		if err := a.checkRestriction(a.path, now, nil); err != nil {
@@ -66,9 +64,15 @@ func (a *addJob) hashSingleFile(ctx context.Context, s *report.Share, info fs.Fi
 		return err
 	}
 
-	s.ID = h.Record.ID
-	s.Size = h.Record.Identity.Size
+	setFileVersion(s, h.Record, info)
 	return a.addToBatch(h)
+}
+
+// setFileVersion sets the content ID, the size and the time of a share that is a single file.
+func setFileVersion(s *report.Share, f catalog.FileRecord, info fs.FileInfo) {
+	s.ID = f.ID
+	s.Size = f.Identity.Size
+	s.Mtime = disk.AttrsOf(disk.AttrsRoot, info, f.Identity).Mtime
 }
 
 // findUnchangedRecord returns the record of the file at path, if its identity is still the recorded one.

@@ -221,8 +221,7 @@ func (a *addJob) isUnchanged(k *catalog.PathRecords) bool {
 	if err != nil || !ok || now.Settable() || a.isInDataDir(now) {
 		return false
 	}
-	s.ID = h.Record.ID
-	s.Size = now.Size
+	setFileVersion(&s, h.Record, info)
 	return a.adder.Publisher.IsCurrent(catalog.Record{Share: s, Key: k.Share.Key}, k.Share)
 }
 

@@ -133,7 +133,7 @@ func (ad *Adder) CopyVisibleFiles(ctx context.Context, path string, owner report
 func (ad *Adder) copyPart(ctx context.Context, from catalog.Record, owner report.Owner, drops func(names.Path, bool) bool) (made report.Share, err error) {
 	record := func(part report.Share, lists []catalog.HashedFile) error {
 		made = report.Share{Owner: owner, Scope: ad.scopeOf(owner), State: report.StateShared, Name: part.Name, Path: part.Path, Added: part.Added,
-			Kind: part.Kind, ID: part.ID, Attrs: part.Attrs, Size: part.Size, Files: part.Files, Problems: part.Problems, ProblemCount: part.ProblemCount}
+			Kind: part.Kind, ID: part.ID, Attrs: part.Attrs, Mtime: part.Mtime, Size: part.Size, Files: part.Files, Problems: part.Problems, ProblemCount: part.ProblemCount}
 		return ad.publishCopy(from, made, lists, drops)
 	}
 	if from.Kind == names.KindDir && drops != nil {

@@ -1,6 +1,7 @@
 package download
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/listing"
 	"github.com/p2pshare/p2pshare/share/internal/store/saving"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -26,6 +28,7 @@ type Item struct {
 	Attrs      content.ID // of the times and modes of a directory's files; zero: unknown
 	Private    bool       // only its owner may read the original
 	Executable bool
+	Mtime      int64 // of a file, as in disk.Attrs; 0: unknown
 
 	From   peer.ID       // the peer that has made the item; empty: unknown
 	Sender string        // the name of the peer that sends it, for messages to the user
@@ -91,13 +94,14 @@ func (o directKind) ChooseScope(ctx context.Context, _ resolve.Candidate) (repor
 	return o.selfOnlyScope(), ctx.Err()
 }
 
-// SaveFile gives a file that was picked from a directory its time and mode.
+// SaveFile gives a file the time and mode from its item, or from the directory from which it was picked.
 func (o directKind) SaveFile(ctx context.Context, c resolve.Candidate, got *Got) error {
 	attrs, err := o.item.Picked.fetchAttrs(ctx, o.Download)
 	if err != nil {
 		return err
 	}
-	return o.saveFileWithAttrs(ctx, c, attrs, got)
+	offered := disk.AttrsOfSingleFile(o.item.Mtime, o.item.Private, o.item.Executable)
+	return o.saveFileWithAttrs(ctx, c, cmp.Or(attrs, offered), got)
 }
 
 // SaveDir refuses a directory that is larger than its sender has said. Without Force, it adds no files to an existing

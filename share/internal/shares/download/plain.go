@@ -110,7 +110,11 @@ func (p PlainKind) StreamFile(ctx context.Context, c resolve.Candidate) (int64, 
 }
 
 func (p PlainKind) SaveFile(ctx context.Context, c resolve.Candidate, got *Got) error {
-	return p.saveFileWithAttrs(ctx, c, cmp.Or(p.selected, disk.AttrsOfOriginal(c.Original())), got)
+	var published disk.Attrs
+	if m := OpenManifest(c); m.ID == c.ID { // otherwise the manifest describes the directory that has the file
+		published = disk.AttrsOfSingleFile(m.Mtime, m.Private, m.Executable)
+	}
+	return p.saveFileWithAttrs(ctx, c, cmp.Or(p.selected, disk.AttrsOfOriginal(c.Original()), published), got)
 }
 
 // mayBePrivate reports whether other users may have been unable to read the original of a single file. That is unknown for a

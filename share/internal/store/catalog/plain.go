@@ -27,6 +27,9 @@ func decodeSimpleRecord(v []byte) (r Record, ok bool) {
 		p.skip(`"}`)
 		p.failed = p.failed || r.Area.IsZero()
 	}
+	if bytes.HasPrefix(p.rest, []byte(`,"mtime"`)) {
+		r.Mtime = p.readNumber(`,"mtime":`, ',')
+	}
 	envelope := p.readUpTo(`,"stage":"live","envelope":`, '}')
 	r.Seq = p.readNumber(`},"own":true,"seq":`, ',')
 	expires := p.readString(`,"expires":"`)

@@ -47,6 +47,8 @@ func TestPlainRecordsAreDecodedAsJSON(t *testing.T) {
 	bound := plain
 	bound.Area.Networks = "subnet=10.0.0.0/8"
 	check("", bound)
+	bound.Mtime = at.UnixNano()
+	check("", bound)
 	for _, f := range reflect.VisibleFields(reflect.TypeFor[Record]()) {
 		if f.Anonymous || f.Tag.Get("json") == "-" {
 			continue

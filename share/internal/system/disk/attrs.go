@@ -47,6 +47,20 @@ func AttrsOfOriginal(o names.Original) Attrs {
 	return Attrs{AttrsRoot, mtimeForAttrs(o.Modified), o.Mode}
 }
 
+// AttrsOfSingleFile returns the attributes of a file from its manifest or offer. It returns the zero value if the time is
+// unknown or out of range.
+func AttrsOfSingleFile(mtime int64, private, executable bool) Attrs {
+	a := Attrs{Path: AttrsRoot, Mtime: mtime, Mode: Attrs{}.FileMode(executable)}
+	if mtime == 0 || !a.Fits() {
+		return Attrs{}
+	}
+
+	if private {
+		a.Mode &= 0o700
+	}
+	return a
+}
+
 // The attributes of a directory are a separate document beside its listing, so that directories that differ
 // only in times have the same ID. Other peers download the document by its content ID, which is in the
 // manifest. Like the listing, the document has one line per file:
@@ -80,7 +94,7 @@ func DirAttrs(p names.Path, mode fs.FileMode) Attrs {
 func IsExecutableFile(info fs.FileInfo) bool { return !info.IsDir() && info.Mode()&0o100 != 0 }
 
 // IsPrivateFile reports whether info describes a file that not everybody may read. A file that is shared alone has no
-// attributes, but only these two marks.
+// attributes, but only its time and these two marks.
 func IsPrivateFile(info fs.FileInfo) bool { return !info.IsDir() && info.Mode()&0o044 != 0o044 }
 
 // The valid times are from 1970 to 2200.

@@ -3,6 +3,7 @@ package disk
 import (
 	"bytes"
 	"errors"
+	"math"
 	"testing"
 )
 
@@ -71,4 +72,12 @@ func FuzzReadAttrs(f *testing.F) {
 			t.Fatalf("%q was read, and is written %q", data, again)
 		}
 	})
+}
+
+func TestSingleFileIgnoresATimeOutOfRange(t *testing.T) {
+	for _, mtime := range []int64{math.MinInt64, -1, 0, attrsMtimeMax, math.MaxInt64} {
+		if a := AttrsOfSingleFile(mtime, true, true); a != (Attrs{}) {
+			t.Errorf("AttrsOfSingleFile(%d) = %+v, want no attributes", mtime, a)
+		}
+	}
 }

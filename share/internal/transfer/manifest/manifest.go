@@ -67,6 +67,7 @@ func New(s report.Share, publisher peer.ID, previous int64, now time.Time) repor
 		Attrs:      s.Attrs,
 		Private:    s.Private,
 		Executable: s.Executable,
+		Mtime:      s.Mtime,
 		Note:       s.Note,
 		Mirrors:    s.Mirrors,
 		Scope:      s.Scope,
