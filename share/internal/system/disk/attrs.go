@@ -24,6 +24,9 @@ type Attrs struct {
 	Path  names.Path  // the path in the listing
 	Mtime int64       // Unix nanoseconds; for times before 1970 and after 2200 see mtimeForAttrs
 	Mode  fs.FileMode // permission bits (0777)
+
+	// KeepsMode is true for a single file that is neither private nor executable. If it replaces a file, it gets that file's mode.
+	KeepsMode bool
 }
 
 // OwnerOnly stands in for attributes that exist, but could not be had. The file may have been private.
@@ -36,7 +39,7 @@ func AttrsOf(p names.Path, info fs.FileInfo, identity Identity) Attrs {
 	if mtime.UnixNano() != identity.Mtime {
 		mtime = time.Unix(0, identity.Mtime)
 	}
-	return Attrs{p, mtimeForAttrs(mtime), info.Mode().Perm()}
+	return Attrs{Path: p, Mtime: mtimeForAttrs(mtime), Mode: info.Mode().Perm()}
 }
 
 // AttrsOfOriginal returns the attributes of a file that was pinned alone.
@@ -44,7 +47,7 @@ func AttrsOfOriginal(o names.Original) Attrs {
 	if o.Modified.IsZero() {
 		return Attrs{}
 	}
-	return Attrs{AttrsRoot, mtimeForAttrs(o.Modified), o.Mode}
+	return Attrs{Path: AttrsRoot, Mtime: mtimeForAttrs(o.Modified), Mode: o.Mode}
 }
 
 // AttrsOfSingleFile returns the attributes of a file from its manifest or offer. It returns the zero value if the time is
@@ -58,6 +61,7 @@ func AttrsOfSingleFile(mtime int64, private, executable bool) Attrs {
 	if private {
 		a.Mode &= 0o700
 	}
+	a.KeepsMode = !private && !executable
 	return a
 }
 
@@ -212,9 +216,12 @@ func ReadAttrs(r io.Reader) iter.Seq2[Attrs, error] {
 }
 
 // FileMode returns the mode with which to create the file, before the umask is applied. The owner can always
-// read and write the file. The parameter executable is the file's flag in the listing.
+// read and write the file. The parameter executable is the file's flag in the listing. With KeepsMode, FileMode
+// returns 0, which stands for the mode of the replaced file, or else UsualFileMode.
 func (a Attrs) FileMode(executable bool) fs.FileMode {
 	switch {
+	case a.KeepsMode:
+		return 0
 	case a == Attrs{} && executable:
 		return UsualFileMode | 0o111
 	case a == Attrs{}:

@@ -153,3 +153,22 @@ func TestSendGivesASingleFileItsTime(t *testing.T) {
 	left := n.leave(t, share.SendOptions{Paths: []string{filepath.Join(n.ann.Folder, "plain")}})
 	mustHaveTimeAndMode(t, filepath.Join(mustTake(mustReceive(left)), "plain"), scanTime, 0o644&^sharetest.Umask(t))
 }
+
+func TestReplacedSingleFileKeepsItsMode(t *testing.T) {
+	t.Parallel()
+	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	bob, _ := librarytest.Start(t, node.Config{NoDHT: true})
+	ann.Add(t, writeScan(t, ann, "scan.pdf", 0o644), share.AddOptions{})
+
+	for _, mode := range []fs.FileMode{0o664, 0o755, 0o600} {
+		path := bob.Write(t, "scan.pdf", []byte("old"))
+		if err := os.Chmod(path, mode); err != nil {
+			t.Fatal(err)
+		}
+
+		if _, err := bob.Get(t, "scan.pdf", share.GetOptions{Force: true, NoServe: true, Peers: []peer.AddrInfo{ann.AddrInfo()}}); err != nil {
+			t.Fatal(err)
+		}
+		mustHaveTimeAndMode(t, path, scanTime, mode)
+	}
+}
