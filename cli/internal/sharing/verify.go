@@ -8,6 +8,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
@@ -26,7 +27,9 @@ a slash in it.
 
 The damaged parts of a copy are downloaded again from other members. A daemon also
 gets a damaged synced or followed file again, and keeps the damaged one. Shared
-files are never changed: if one no longer matches, this device stops serving it.`,
+files are never changed: if one no longer matches, this device stops serving it.
+
+To check a download, run the same get again with --force.`,
 		Example: "  p2pshare verify\n  p2pshare verify talk.mp4",
 		Args:    console.ExpectArgs("at most one WHAT", 0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -55,6 +58,9 @@ files are never changed: if one no longer matches, this device stops serving it.
 	return cmd
 }
 
+// checkDownloadAdvice is needed because verify reads only those downloads that this peer passes on.
+const checkDownloadAdvice = "to check a download, run the same get again with --force"
+
 func runVerify(ctx context.Context, con *console.Console, use *connect.Session, req control.VerifyRequest) error {
 	show := con.NewProgress()
 	done, err := use.Verify(ctx, req, func(e api.Event) {
@@ -67,7 +73,13 @@ func runVerify(ctx context.Context, con *console.Console, use *connect.Session, 
 	})
 	show.EraseBar()
 	if err != nil {
+		err = console.WithHint(err, "p2pshare ls shows what you share; "+checkDownloadAdvice, fault.NotFound)
 		return addNotSharedHint(ctx, use, req.What, err)
+	}
+
+	if done.Read == 0 && done.Damaged == 0 {
+		con.PrintResult(done, "nothing was read, because there is no shared or synced data to check; %s", checkDownloadAdvice)
+		return nil
 	}
 	con.PrintResult(done, "%s read, in %s: %s", human.Size(done.Read), human.Plural(int(done.Contents), "content"),
 		damageText(done.Damaged, done.Repaired))
