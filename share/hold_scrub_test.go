@@ -266,7 +266,8 @@ func TestWrongSizeInAListingIsNoDamage(t *testing.T) {
 	if h, ok, err := holder.lib.Held(s.ID); err != nil || !ok || h.Damaged {
 		t.Errorf("Held = %+v, %v, %v, want it undamaged", h, ok, err)
 	}
-	if state, err := sharer.lib.files.State(t.Context(), sharedAt(t, sharer.lib, s.Path)); err != nil || state != report.StateShared {
-		t.Errorf("the shared file is %s, %v, want %s", state, err, report.StateShared)
+	r := sharedAt(t, sharer.lib, s.Path)
+	if err := sharer.lib.files.Examine(t.Context(), &r.Share, r); err != nil || r.State != report.StateShared {
+		t.Errorf("the shared file is %s, %v, want %s", r.State, err, report.StateShared)
 	}
 }

@@ -72,8 +72,9 @@ func TestUnseenEditIsNeverSent(t *testing.T) {
 			t.Errorf("Get of the %s file = %v, want the sharer to say that it was modified", name, err)
 		}
 		peertest.MustHoldOnlyTrueBytes(t, getter.dir, data)
-		if state, err := sharer.lib.files.State(t.Context(), sharedAt(t, sharer.lib, path)); state != report.StateModified {
-			t.Errorf("the %s file is %s, %v, want %s", name, state, err, report.StateModified)
+		r := sharedAt(t, sharer.lib, path)
+		if err := sharer.lib.files.Examine(t.Context(), &r.Share, r); r.State != report.StateModified {
+			t.Errorf("the %s file is %s, %v, want %s", name, r.State, err, report.StateModified)
 		}
 	}
 	fine := sharer.add(t, sharer.write(t, "fine", []byte("fine")), AddOptions{})

@@ -2,6 +2,7 @@ package share
 
 import (
 	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -27,5 +28,44 @@ func TestRescanLeavesALargeFileThatGrowsForAWhile(t *testing.T) {
 		if err != nil || change.News != row.published || change.Again > 0 == row.published || (change.Share.ID != first.ID) != row.published {
 			t.Errorf("last written %v ago: published %v, %+v, %v", time.Since(row.mtime), change.News, change, err)
 		}
+	}
+}
+
+func TestGrownSingleFileIsReportedAsInADirectory(t *testing.T) {
+	t.Parallel()
+	l := openLibrary(t, Config{})
+	path := sharetest.WriteFile(t, t.TempDir(), "guests.csv", "anna\n")
+	addTo(t, l, path, AddOptions{})
+	changes := l.StateChanges(t.Context())
+	examine := func() Share {
+		r := sharedAt(t, l, path)
+		if err := l.files.Examine(t.Context(), &r.Share, r); err != nil {
+			t.Fatal(err)
+		}
+		return r.Share
+	}
+
+	touched := time.Unix(1e9, 0)
+	if err := os.Chtimes(path, touched, touched); err != nil {
+		t.Fatal(err)
+	}
+	if s := examine(); s.State != StateShared || s.ProblemCount != 0 {
+		t.Errorf("a touched file is %s, with %v; want it shared without a problem", s.State, s.Problems)
+	}
+
+	sharetest.Append(t, path, "ben\n")
+	want := []Problem{{Path: "guests.csv", Why: "it has grown since it was added", Key: "entry.changed", Kept: true}}
+	for range 2 {
+		if s := examine(); s.State != StateShared || s.ProblemCount != 1 || !slices.Equal(s.Problems, want) {
+			t.Errorf("a grown file is %s, with %v; want it shared, with %v", s.State, s.Problems, want)
+		}
+	}
+	if len(changes) != 1 {
+		t.Errorf("got %d notices, want 1", len(changes))
+	}
+
+	addTo(t, l, path, AddOptions{})
+	if s := examine(); s.ProblemCount != 0 {
+		t.Errorf("after another add, the problems are %v, want none", s.Problems)
 	}
 }

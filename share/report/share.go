@@ -218,7 +218,7 @@ type Share struct {
 	// Term says what ends the share.
 	Term Term `json:"term,omitzero"`
 	// Problems lists the files of a directory that are not shared, or only in an earlier version: the first
-	// ProblemsMax, sorted by path.
+	// ProblemsMax, sorted by path. A single file that has grown is listed under its own name.
 	Problems     []Problem `json:"problems,omitempty"`
 	ProblemCount int64     `json:"problem_count,omitempty"` // number of all problems
 }

@@ -25,7 +25,7 @@ var (
 		remedy: "add {path} again with p2pshare add, which keeps that restriction, or end it with p2pshare rm"})
 	SharedFilesLeftOut = declare(Kind{area: AreaShare, subject: "files", key: "doctor.shared_files", weight: api.Warn,
 		text:   "{n} {n|one:file is not shared as it is|other:files are not shared as they are} now, in {names}",
-		remedy: "p2pshare ls shows the causes; remove them, and add the folder again unless it is watched"})
+		remedy: "p2pshare ls shows the causes; remove them, and add the file or folder again unless it is watched"})
 	WatchFails = declare(Kind{area: AreaWatch, weight: api.Warn,
 		text:   "{cause}",
 		remedy: "check that {path} exists and is readable; if it has very many folders, watch only parts of it" + fault.PrivacyHint(runtime.GOOS)})

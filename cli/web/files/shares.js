@@ -108,17 +108,19 @@ function makeRow(share) {
       const reachable = openLink(share)
       const gone = share.state === 'missing'
       const watch = share.watch
+      const fileProblem = share.kind !== 'dir' && share.problems?.[0] // the file has grown
+      const outdated = share.state === 'modified' || fileProblem
       setTarget(link, share, name)
       save.href = link.href + (share.kind === 'dir' ? '&format=zip' : '')
-      setChildren(main, ...gone ? [locate] : [share.state === 'modified' && anew, give, link, elsewhere && link.textContent !== save.textContent && save, access])
-      setChildren(others, !gone && reveal, share.problem_count && leftOut, reachable && shut, stop)
+      setChildren(main, ...gone ? [locate] : [outdated && anew, give, link, elsewhere && link.textContent !== save.textContent && save, access])
+      setChildren(others, !gone && reveal, !fileProblem && share.problem_count && leftOut, reachable && shut, stop)
       const lines = [...describeEnded(share.path), ...describeUploads(share.path)]
       keyed(uploads, lines, line => line, line => ({ element: h('p', { class: 'meta' }, line) }))
       if (uploads.hasChildNodes()) element.append(uploads) // a long list has few rows with uploads
       watched.hidden = !watch || gone
       setText(watched, !watch ? '' : watch.problem ? t.notUpToDate : t.upToDate)
       watched.className = watch?.problem ? 'tag warn' : 'tag ok'
-      setText(wrong, [states[share.state] ?? share.state, !gone && saidIn(watch, 'problem')].filter(Boolean).join(' · '))
+      setText(wrong, [states[share.state] ?? share.state, fileProblem && said(fileProblem), !gone && saidIn(watch, 'problem')].filter(Boolean).join(' · '))
       setText(meta, [share.kind === 'dir' && t.files(share.files ?? 0), size(share.size), describeStanding(share),
         share.until && t.untilTime(until(share.until)), share.added && ago(share.added), reachable && t.openUntil(until(reachable.expires))].filter(Boolean).join(' · '))
     },

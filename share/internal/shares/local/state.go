@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -15,7 +16,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// Examine checks a share on the disk, and sets s.State. For a directory that is not watched, or whose listing
+// Examine checks a share on the disk, and sets s.State. For a share that is not watched, or whose listing
 // is damaged, it also sets s.Problems.
 func (fl *Files) Examine(ctx context.Context, s *report.Share, r catalog.Record) error {
 	return fl.examine(ctx, s, r, fl.findChangedFiles)
@@ -43,10 +44,14 @@ func (fl *Files) examine(ctx context.Context, s *report.Share, r catalog.Record,
 }
 
 func (fl *Files) findStateAndProblems(ctx context.Context, s *report.Share, r catalog.Record, findChanged changeFinder) (err error) {
-	s.State, err = fl.State(ctx, r)
+	s.State, err = fl.quickShareState(r, disk.OwnerPatience)
+	if err == nil && s.State == stateTouched {
+		return fl.examineTouchedFile(ctx, s, r)
+	}
 	if err != nil || r.Kind != names.KindDir || s.State != report.StateShared {
 		return err
 	}
+
 	for _, id := range []content.ID{r.ID, r.Attrs} {
 		if fl.isListingDamaged(ctx, r.Key, id) {
 			s.State = report.StateModified
@@ -65,17 +70,32 @@ func (fl *Files) findStateAndProblems(ctx context.Context, s *report.Share, r ca
 	return err
 }
 
+// examineTouchedFile sets the state of a single file in stateTouched. If the file has only grown, it stays shared, and has
+// the same problem as in a directory.
+func (fl *Files) examineTouchedFile(ctx context.Context, s *report.Share, r catalog.Record) (err error) {
+	s.State, err = fl.readTouchedFile(ctx, r)
+	if err != nil || s.State != report.StateShared || r.Watch != nil {
+		return err
+	}
+
+	f, ok, err := fl.Catalog.File(r.Key, r.Path) // the reading may have recorded a new time
+	if err != nil || !ok {
+		return err
+	}
+
+	var changed report.Problems
+	fl.addIfChanged(ctx, &changed, catalog.File{FileRecord: f, Path: r.Path, Share: r.Key}, filepath.Base(r.Path))
+	s.Problems = changed.First
+	s.ProblemCount = changed.Count
+	return nil
+}
+
 // stateTouched is the state of a file that must be read to find out whether it was modified. Either its times
 // have changed but not its size, or data may only have been appended.
 const stateTouched report.State = "touched"
 
-// State returns the state of a share. If the times of a file have changed, State reads the file to find out
-// whether its data has also changed.
-func (fl *Files) State(ctx context.Context, r catalog.Record) (report.State, error) {
-	state, err := fl.quickShareState(r, disk.OwnerPatience)
-	if err != nil || state != stateTouched {
-		return state, err
-	}
+// readTouchedFile reads a single file in stateTouched to find out whether its data has changed, and returns its state.
+func (fl *Files) readTouchedFile(ctx context.Context, r catalog.Record) (report.State, error) {
 	f, ok, err := fl.Catalog.File(r.Key, r.Path)
 	if err != nil || !ok {
 		return report.StateModified, err
