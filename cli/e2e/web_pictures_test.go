@@ -176,12 +176,13 @@ func TestNeighborPicksPhotos(t *testing.T) {
 	b.Await("only the saved photos", `document.querySelectorAll('dialog[open] .fv li').length === 5`)
 	b.Press("Escape")
 
+	lab.NoError(t, os.RemoveAll(filepath.Join(saved, "Holiday")))
 	send := ann.Start(t, "send", holiday, "--to", "bob")
 	b.Await("the number of files", `/41 files/.test(document.getElementById('inbox-list').textContent)`)
 	checkAllLooks(b, "photos-offer")
 	b.Enter(`#inbox [aria-label="Look inside Holiday"]`)
 	tickFive(b)
-	downloadFive(saved)
+	downloadFive(filepath.Join(saved, "Holiday"))
 	send.Await(t, "the pick", func(e lab.Event) bool { return e.Text("event") == "delivered" && e["picked"] != nil })
 
 	b.Run(`import('/ui/pictures.js').then(m => m.showFiles('many', Array.from({ length: 10000 }, (_, i) => ({ name: i + '.pdf', path: '/' + i, size: i }))))`)

@@ -204,7 +204,7 @@ func TestArchiveKeepsPathsOfTicks(t *testing.T) {
 	b.CheckNoProblems()
 }
 
-// An offer's picks are saved side by side, so equal names get numbers.
+// An offer's picks keep their paths.
 func TestOfferTakesTicksOfSeveralFolders(t *testing.T) {
 	t.Parallel()
 	testset.Long(t, "takes a browser")
@@ -222,15 +222,7 @@ func TestOfferTakesTicksOfSeveralFolders(t *testing.T) {
 	downloadTicked(b)
 	b.Await("the end of the download", `/2 of 5 files/.test(document.querySelector('.past')?.textContent)`)
 
-	readAll := func(dir string, files ...string) (contents []string) {
-		for _, file := range files {
-			data, err := os.ReadFile(filepath.Join(dir, file))
-			lab.NoError(t, err)
-			contents = append(contents, string(data))
-		}
-		return slices.Sorted(slices.Values(contents))
-	}
-	if !slices.Equal(readAll(saved, "slides.pdf", "slides (2).pdf"), readAll(filepath.Join(ann.Dir, "Course"), bothSlides...)) {
-		t.Error("the saved files are not the slides of both weeks")
+	for _, file := range bothSlides {
+		lab.CheckSameFile(t, filepath.Join(ann.Dir, "Course", file), filepath.Join(saved, "Course", file))
 	}
 }

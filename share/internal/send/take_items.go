@@ -160,7 +160,7 @@ func (t *offerDownload) downloadToFreeName(ctx context.Context, i int, item repo
 		return report.Got{}, errItemGone
 	}
 	o := download.Options{Dir: t.options.Dir, Target: t.options.Target, Output: t.options.Output, Force: t.options.Force, Peers: []peer.AddrInfo{{ID: t.offer.From}},
-		Path: t.picked[i].Subdir, Progress: func(p report.Progress) { t.reportProgress(i, p) }, NoteMessage: t.sendNote}
+		Include: t.include[i], Progress: func(p report.Progress) { t.reportProgress(i, p) }, NoteMessage: t.sendNote}
 	mayNumber := !o.Force && o.Target == "" && o.Output == nil
 	for number := 1; number <= download.CopiesMax; number++ {
 		if mayNumber && isTakenByOtherSize(o.Dir, item, number) {
@@ -191,7 +191,6 @@ func (t *offerDownload) describeItem(i int, item report.OfferItem, number int) d
 		Number:       number,
 		InHome:       t.isHolder(t.offer),
 		Sealed:       t.sealed[i],
-		Picked:       t.picked[i],
 		AdmitEntries: func(entries int) error { return t.Desk.AdmitEntries(t.offer, entries) },
 	}
 	if described.Sealed == nil { // a sealed offer comes from its holder

@@ -52,7 +52,8 @@ func (d *Desk) Look(ctx context.Context, id string, fresh bool) (report.Offer, [
 	return o, items, err
 }
 
-// Narrow reduces a waiting offer in the inbox to some paths, which the items describe.
+// Narrow reduces a waiting offer in the inbox to some paths. The items are those that have these paths, with the sizes
+// of their picked files.
 func (d *Desk) Narrow(id string, only []names.Path, items []report.OfferItem) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -83,7 +84,7 @@ func (t *inboxOffer) describePick() report.OfferPick {
 	if t == nil || t.Only == nil {
 		return report.OfferPick{}
 	}
-	return report.OfferPick{Count: t.Count, Size: t.Size}
+	return report.OfferPick{Count: len(t.Only), Size: t.Size}
 }
 
 // applyPick stores in t whether the receiver is browsing and what it has picked, according to its report m.

@@ -168,7 +168,7 @@ func (d *Desk) Admit(o report.Offer, items []report.OfferItem) (end func(arrived
 	}
 	t.Entries = 0 // a resumed download counts only once
 	switch fault := refuseHiddenNames(items); {
-	case len(items) > t.Count:
+	case len(items) > max(t.Count, len(t.Only)): // each picked path that the sender has lost is an item
 		return nil, fmt.Errorf("it has %d files, and %d were accepted: %w", len(items), t.Count, report.ErrRefused)
 	case fault != "":
 		return nil, fmt.Errorf("%s: %w", fault, report.ErrRefused)

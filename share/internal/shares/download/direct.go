@@ -1,7 +1,6 @@
 package download
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -36,7 +35,6 @@ type Item struct {
 	Number int           // number in the file name, as in "talk (2).mp4"; 0 or 1: none
 	InHome bool          // it may be saved in the data directory
 	Sealed *SealedItem   // nil: the item is not encrypted
-	Picked PickedPart
 
 	// AdmitEntries, if set, is called with the number of entries that a directory will create. An error refuses the directory.
 	AdmitEntries func(int) error
@@ -94,20 +92,15 @@ func (o directKind) ChooseScope(ctx context.Context, _ resolve.Candidate) (repor
 	return o.selfOnlyScope(), ctx.Err()
 }
 
-// SaveFile gives a file the time and mode from its item, or from the directory from which it was picked.
+// SaveFile gives a file the time and mode from its item.
 func (o directKind) SaveFile(ctx context.Context, c resolve.Candidate, got *Got) error {
-	attrs, err := o.item.Picked.fetchAttrs(ctx, o.Download)
-	if err != nil {
-		return err
-	}
-	offered := disk.AttrsOfSingleFile(o.item.Mtime, o.item.Private, o.item.Executable)
-	return o.saveFileWithAttrs(ctx, c, cmp.Or(attrs, offered), got)
+	return o.saveFileWithAttrs(ctx, c, disk.AttrsOfSingleFile(o.item.Mtime, o.item.Private, o.item.Executable), got)
 }
 
 // SaveDir refuses a directory that is larger than its sender has said. Without Force, it adds no files to an existing
 // directory, except to an earlier download of the same one.
 func (o directKind) SaveDir(ctx context.Context, c resolve.Candidate, list *listing.File, got *Got) error {
-	t, err := saving.Survey(o.NewJob(), list, o.options.Path, nil)
+	t, err := saving.Survey(o.NewJob(), list, "", o.options.Include)
 	if err != nil {
 		return err
 	}

@@ -318,44 +318,6 @@ func (t *Tree) noteRenamedEntry(p names.Path, local string) {
 	}
 }
 
-// includePatterns are patterns that select files in a directory. An entry is wanted if a pattern matches it or one
-// of its parent directories. Without patterns, all entries are wanted.
-type includePatterns []disk.Pattern
-
-// parseIncludes parses patterns with the syntax of a .p2pignore file. A pattern without '/' matches names in
-// any directory. A pattern with '/' matches a path from the top of the requested directory. A pattern that
-// ends in '/' only matches directories.
-func parseIncludes(globs []string) (includePatterns, error) {
-	var list includePatterns
-	for _, g := range globs {
-		p, err := disk.ParsePattern(g)
-		if err != nil {
-			return nil, fmt.Errorf("include %w", err)
-		}
-		list = append(list, p)
-	}
-	return list, nil
-}
-
-func CheckIncludes(globs []string) error {
-	_, err := parseIncludes(globs)
-	return err
-}
-
-func (in includePatterns) matchPath(p names.Path, dir bool) bool {
-	if len(in) == 0 {
-		return true
-	}
-	for local := string(p); local != "."; local, dir = path.Dir(local), true {
-		for _, pattern := range in {
-			if pattern.Matches(local, dir) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // openOrCreateTargetDir opens the target directory and creates it if necessary. Files are written directly to the
 // target if it already exists, or if patterns select only some of its files, so that a later download can add
 // more.

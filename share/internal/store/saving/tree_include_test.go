@@ -22,6 +22,12 @@ func TestIncludesMatch(t *testing.T) {
 		{"/2024/*", "2024/01/a.jpg", true},
 		{"/a.jpg", "a.jpg", true},
 		{"01", "2024/01/a.jpg", true},
+		{"/2024/", "2024/01/a.jpg", true},
+		{`/\a.jpg`, "a.jpg", true},
+		{IncludeExactly("2024"), "2024/01/a.jpg", true},
+		{IncludeExactly("a.jpg"), "2024/a.jpg", false},
+		{IncludeExactly("*.jpg"), "a.jpg", false},
+		{IncludeExactly(`[a]/*?\`), `[a]/*?\`, true},
 	} {
 		in, err := parseIncludes([]string{"no such", tt.glob})
 		if err != nil {

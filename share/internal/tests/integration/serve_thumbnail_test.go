@@ -182,12 +182,12 @@ func TestReceiverLooksIntoAnOfferAndPicks(t *testing.T) {
 	a.check(err)
 	_, err = bob.Take(ctx, accepted, share.TakeOptions{})
 	a.check(err)
-	for name, width := range map[string]int{"b.png": 2, "day/c.png": 3} {
+	for name, width := range map[string]int{"trip/b.png": 2, "trip/day/c.png": 3} {
 		if got, err := os.ReadFile(filepath.Join(a.bob.Folder, name)); !bytes.Equal(got, encodePhoto(width)) {
 			t.Errorf("%s differs: %v", name, err)
 		}
 	}
-	if saved, _ := os.ReadDir(a.bob.Folder); len(saved) != 2 || accepted.Count != 2 {
+	if saved, _ := os.ReadDir(filepath.Join(a.bob.Folder, "trip")); len(saved) != 2 || accepted.Count != 1 {
 		t.Errorf("Bob has accepted %d items, and saved %v", accepted.Count, saved)
 	}
 }
@@ -218,13 +218,19 @@ func TestPickedFilesKeepAttributesAndAreReported(t *testing.T) {
 
 	original, err := os.Stat(filepath.Join(trip, "run"))
 	a.check(err)
-	for name, mode := range map[string]os.FileMode{"run": original.Mode(), "run2": 0o700} {
+	for name, mode := range map[string]os.FileMode{"trip/run": original.Mode(), "trip/secret/run2": original.Mode()} {
 		info, err := os.Stat(filepath.Join(a.bob.Folder, name))
 		a.check(err)
 		if !info.ModTime().Equal(then) || (runtime.GOOS != "windows" && info.Mode() != mode) {
 			t.Errorf("%s has %v and %v, want %v and %v", name, info.ModTime(), info.Mode(), then, mode)
 		}
 	}
+	secret, err := os.Stat(filepath.Join(a.bob.Folder, "trip", "secret"))
+	a.check(err)
+	if runtime.GOOS != "windows" && secret.Mode().Perm() != 0o700 {
+		t.Errorf("the private directory has the mode %v", secret.Mode())
+	}
+
 	librarytest.AwaitOffer(t, ann, ann.Offers, id, share.OfferDelivered)
 	rows, err := ann.Activity(ctx, 0)
 	a.check(err)
