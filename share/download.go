@@ -59,7 +59,7 @@ func (p *Peer) downloadByCode(ctx context.Context, code names.CodeLink, o GetOpt
 
 // chooseTakeOptions checks the directory before a code is used up.
 func chooseTakeOptions(o GetOptions) (take TakeOptions, err error) {
-	take = TakeOptions{Dir: o.Dir, Target: o.Target, Force: o.Force, Output: o.Output, Progress: o.Progress, Note: o.Note, NoteMessage: o.NoteMessage}
+	take = TakeOptions{Dir: o.Dir, Target: o.Target, Force: o.Force, Output: o.Output, Progress: o.Progress, Note: o.Note, NoteMessage: o.NoteMessage, Saving: o.Saving}
 	if info, err := os.Stat(o.Target); err == nil && info.IsDir() {
 		take.Dir = o.Target
 		take.Target = ""

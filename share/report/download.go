@@ -39,6 +39,7 @@ type GetOptions = struct {
 	Sync         bool
 	Progress     func(Progress)
 	Resolved     func(names.Name, content.ID)
+	Saving       func(path string) // It is for p2pshare itself, and may change.
 	Note         func(string)
 	NoteMessage  func(Message) // It is for p2pshare itself, and may change.
 	Tried        func(Tried)
@@ -150,6 +151,9 @@ type TakeOptions struct {
 	Note func(string)
 	// NoteMessage, if set, is called instead of Note. It is for p2pshare itself, and may change.
 	NoteMessage func(Message)
+	// Saving is like GetOptions.Saving, for each item. It is called from several goroutines. It is for p2pshare itself, and
+	// may change.
+	Saving func(path string)
 	// Taken, if set, is called for each item that was downloaded.
 	Taken func(Got)
 	// Counted, if set, is called with the outcome at the end, unless Take fails before it has saved a file.

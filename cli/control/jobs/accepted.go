@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
+	"slices"
 
 	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share"
@@ -37,6 +37,9 @@ func (s *Server) downloadAcceptedOffers(ctx context.Context, g *errgroup.Group) 
 // downloadOfferWithRetries downloads an accepted offer, and retries until it is complete, the offer ends or ctx ends.
 func (s *Server) downloadOfferWithRetries(ctx context.Context, o share.Offer, options share.TakeOptions) error {
 	t := newOfferDownload(o, cmp.Or(o.Dir, s.cfg.Folder.Path()))
+	_, isAsked := s.asked.Load(o.Request)
+	t.isKeptOffer = !isAsked
+	s.transfers.takeOverOffer(t)
 	if err := s.transfers.add(t); err != nil {
 		s.cfg.Log.Warn("an accepted offer can't be got", "peer", o.From, "err", err)
 		return err
@@ -47,24 +50,43 @@ func (s *Server) downloadOfferWithRetries(ctx context.Context, o share.Offer, op
 		}
 		return s.attemptOfferDownload(ctx, t, options)
 	})
+
 	switch {
+	case ctx.Err() != nil && t.isKeptOffer && err != nil: // the peer stops, and its next run needs the targets
+		s.saveNewTargets()
+		return err
 	case ctx.Err() != nil:
 		s.transfers.dropTransfer(t)
 	case errors.Is(err, errCancelled):
 		s.transfers.dropTransfer(t)
-		for _, item := range o.Items {
-			s.removePartialIfRequested(t, filepath.Join(t.req.Dir, share.Unhidden(string(item.Name))))
-		}
 		s.cfg.Library.DeclineOffer(ctx, o.ID) // ignore the error: the offer may have ended already
 	case err == nil && o.Count == 0: // a text message is not listed as a transfer
 		s.transfers.dropTransfer(t)
 	default:
 		s.transfers.recordEnd(t, last, err)
 	}
+	if t.isKeptOffer && o.Count > 0 {
+		s.saveTransferList()
+	}
+
 	if err == nil {
 		s.cfg.Log.Info("offer taken", "peer", o.From, "bytes", o.Size)
 	}
 	return err
+}
+
+// takeOverOffer removes the failed transfer of the same offer, if there is one, and gives its ID and its targets to t.
+func (ts *transfers) takeOverOffer(t *transfer) {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	i := slices.IndexFunc(ts.list, func(old *transfer) bool { return old.offer.ID == t.offer.ID && old.state == TransferFailed })
+	if i < 0 {
+		return
+	}
+
+	t.id = ts.list[i].id
+	t.targets = slices.Clone(ts.list[i].targets)
+	ts.list = slices.Delete(ts.list, i, i+1)
 }
 
 func newOfferDownload(o share.Offer, dir string) *transfer {
@@ -94,7 +116,9 @@ func offerTitle(o share.Offer) string {
 // attemptOfferDownload makes one attempt to download the offer of t. It returns the last file or directory of
 // the offer.
 func (s *Server) attemptOfferDownload(ctx context.Context, t *transfer, o share.TakeOptions) (last share.Got, err error) {
-	o.Progress = s.transfers.withProgressTracking(t, share.GetOptions{Progress: o.Progress}).Progress
+	tracking := s.withProgressTracking(t, share.GetOptions{Progress: o.Progress})
+	o.Progress = tracking.Progress
+	o.Saving = tracking.Saving
 	if o.Output == nil && o.Target == "" {
 		o.Dir = t.req.Dir
 	}
@@ -103,6 +127,16 @@ func (s *Server) attemptOfferDownload(ctx context.Context, t *transfer, o share.
 		defer s.transfers.mu.Unlock()
 		t.tally = tally
 	}
+	tell := o.Taken
+	o.Taken = func(got share.Got) {
+		if got.ProblemCount == 0 {
+			s.transfers.forgetTarget(got.Path)
+		}
+		if tell != nil {
+			tell(got)
+		}
+	}
+
 	got, err := s.cfg.Library.Take(ctx, t.offer, o)
 	if len(got) > 0 {
 		last = got[len(got)-1]

@@ -255,10 +255,10 @@ func (s *Server) downloadOfferForClient(ctx context.Context, out *api.Stream, re
 		options.Output = out
 	}
 
-	_, err := s.transfers.runPausable(ctx, t, func(ctx context.Context) (share.Got, error) {
+	_, err := s.runPausable(ctx, t, func(ctx context.Context) (share.Got, error) {
 		return s.attemptOfferDownload(ctx, t, options)
 	})
-	return t.tally, err
+	return t.tally, s.transfers.explainCancel(t, err)
 }
 
 // makeTargetDir creates the target of a request as the directory for the count items of an offer.

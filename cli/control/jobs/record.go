@@ -27,6 +27,11 @@ type recordedTransfer struct {
 
 	Path string `json:"path,omitempty"` // absolute path where the download is saved; empty: not known yet
 
+	// Targets are the paths at which the download may have partial files. It is nil only in the record of an earlier release.
+	Targets []string `json:"targets"`
+	// Offer is the ID of the offer that is downloaded. Such a record always has Failed, because only the inbox resumes offers.
+	Offer string `json:"offer,omitempty"`
+
 	// Why the download failed; nil: it is unfinished. The fields below are set only if it failed.
 	Failed  *fault.Error `json:"failed,omitempty"`
 	Name    share.Name   `json:"name,omitempty"`
@@ -40,16 +45,44 @@ func (ts *transfers) listTransfersToSave() []recordedTransfer {
 	defer ts.mu.Unlock()
 	list := []recordedTransfer{}
 	for _, t := range ts.list {
-		switch {
-		case !t.req.Detached || t.cancelled:
-		case t.isActive():
-			list = append(list, recordedTransfer{ID: t.id, Paused: t.state == TransferPaused, Request: t.req, Path: t.saving})
-		case t.state == TransferFailed:
-			list = append(list, recordedTransfer{ID: t.id, Request: t.req, Failed: t.failure,
-				Name: t.name, Content: t.content, Path: t.path, Beside: t.beside})
+		isUnfinished := (t.isActive() || t.state == TransferFailed) && !t.cancelled
+		isNeeded := t.req.Detached || (t.isKeptOffer && len(t.targets) > 0)
+		if isUnfinished && isNeeded {
+			list = append(list, t.makeRecord())
 		}
 	}
 	return list
+}
+
+// errOfferInterrupted is the error of an offer that has ended while this peer was not running.
+var errOfferInterrupted = fault.Errorf(fault.Interrupted, "the download was interrupted, and the offer has ended").
+	WithHint("ask the sender to send it again")
+
+// The caller holds transfers.mu.
+func (t *transfer) makeRecord() recordedTransfer {
+	r := recordedTransfer{ID: t.id, Request: t.req, Path: t.lastTarget(), Targets: append([]string{}, t.targets...), Offer: t.offer.ID}
+	switch {
+	case t.state == TransferFailed:
+		r.Failed = t.failure
+		r.Name = t.name
+		r.Content = t.content
+		r.Path = t.path
+		r.Beside = t.beside
+	case t.isKeptOffer: // see takeOverOffer
+		r.Failed = errOfferInterrupted
+		r.Name = t.name
+	default:
+		r.Paused = t.state == TransferPaused
+	}
+	return r
+}
+
+// listTargets also reads the record of an earlier release, whose Path is a target unless the download was refused there.
+func (r recordedTransfer) listTargets() []string {
+	if r.Targets == nil && r.Path != "" && r.Beside == "" {
+		return []string{r.Path}
+	}
+	return r.Targets
 }
 
 // saveTransferList saves the list of background transfers, unless s.cfg.Serves is false. It only logs errors, because
@@ -76,7 +109,9 @@ func (s *Server) resumeRecordedTransfers(ctx context.Context, g *errgroup.Group)
 		s.cfg.Log.Warn("reading the list of background transfers failed", "err", err)
 	}
 	for _, r := range list {
-		t := &transfer{req: r.Request, id: r.ID, state: TransferRunning, hasData: true, saving: r.Path}
+		t := &transfer{req: r.Request, id: r.ID, state: TransferRunning, hasData: true, targets: r.listTargets()}
+		t.offer.ID = r.Offer
+		t.isKeptOffer = r.Offer != ""
 		if r.Paused {
 			t.state = TransferPaused
 		}

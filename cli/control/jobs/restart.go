@@ -1,10 +1,8 @@
 package jobs
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"path/filepath"
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
@@ -51,10 +49,10 @@ func (s *Server) restartTransfer(ctx context.Context, g *errgroup.Group, req Tra
 	if err != nil {
 		return nil, err
 	}
-	s.transfers.mu.Lock()
-	left := cmp.Or(old.saving, old.describeTransfer().Path)
-	s.transfers.mu.Unlock()
 	t := &transfer{id: old.id, req: req.AgainRequest.applyTo(old.req)}
+	kept, left := s.transfers.splitTargets(old, t.req)
+	t.targets = kept
+
 	var options share.GetOptions
 	t.what, options, err = s.parseGet(t.req)
 	if err != nil {
@@ -67,12 +65,10 @@ func (s *Server) restartTransfer(ctx context.Context, g *errgroup.Group, req Tra
 		return nil, err
 	}
 	g.Go(func() error { return s.runDetachedTransfer(ctx, t, options) })
-	if filepath.Clean(cmp.Or(t.req.Dir, filepath.Dir(t.req.Target))) != filepath.Dir(left) { // the partial file in the old directory is useless now, and may fill its disk
-		g.Go(func() error {
-			s.removePartial(left)
-			return nil
-		})
-	}
+	g.Go(func() error {
+		s.removeParts(left) // they are useless now, and may fill their disk
+		return nil
+	})
 	return &TransferChanged{ID: t.id, State: TransferRunning}, nil
 }
 
@@ -120,36 +116,6 @@ func (ts *transfers) restoreFailed(t *transfer, r recordedTransfer) {
 	t.beside = r.Beside
 }
 
-// removePartialIfRequested deletes the partial files of t if the user has cancelled t and asked for their deletion.
-// paths has the targets of the download. The default is the target of the last attempt, even if that attempt
-// was made before a restart.
-func (s *Server) removePartialIfRequested(t *transfer, paths ...string) (wasRequested bool) {
-	s.transfers.mu.Lock()
-	remove := t.remove
-	last := cmp.Or(t.saving, t.describeTransfer().Path)
-	s.transfers.mu.Unlock()
-	if !remove {
-		return false
-	}
-	if len(paths) == 0 {
-		paths = []string{last}
-	}
-	for _, path := range paths {
-		s.removePartial(path)
-	}
-	return true
-}
-
-// removePartial deletes the partial file of a download to path.
-func (s *Server) removePartial(path string) {
-	if path == "" {
-		return
-	}
-	if err := share.Abandon(path); err != nil {
-		s.cfg.Log.Warn("removing the partial file of a cancelled download failed", "err", fault.OneLine(err.Error()))
-	}
-}
-
 // A background download is retried until it is complete, however long its sources are offline. It only ends if it is
 // refused, or if it is not found before any data has arrived. An accepted offer is retried until its sender ends it.
 
@@ -172,7 +138,7 @@ func (s *Server) retryUntilDone(ctx context.Context, t *transfer, attempt func(c
 	}
 	for next := range retry.Attempts(ctx, retry.Plan{Min: retryMin, Max: longest}, s.cfg.Node.Moved) { // on another network, the download may work
 		moved := s.cfg.Node.Moved()
-		got, err = s.transfers.runPausable(ctx, t, attempt)
+		got, err = s.runPausable(ctx, t, attempt)
 		if err == nil || ctx.Err() != nil || !s.shouldRetry(t, err) || !s.awaitRetry(ctx, t, err, next.Pause, moved) {
 			break
 		}

@@ -33,6 +33,8 @@ type transfer struct {
 	id   string // set by transfers.add
 
 	offer share.Offer // the offer to download; its ID is empty if t does not download an offer
+	// isKeptOffer is true if t downloads an offer for which no client waits.
+	isKeptOffer bool
 
 	// Guarded by transfers.mu.
 	state     TransferState
@@ -52,7 +54,9 @@ type transfer struct {
 	edited    int64                   // see Transfer.Edited
 	tally     share.Tally             // see Transfer.Tally
 	asideIn   string                  // see Transfer.SetAsideIn
-	saving    string                  // path at which the last attempt saved the download; empty: nothing was saved yet
+
+	targets      []string // paths beside or inside which the download may have partial files
+	isAttempting bool     // an attempt is running
 }
 
 var (
@@ -102,6 +106,9 @@ func (ts *transfers) add(t *transfer) error {
 
 func (t *transfer) isActive() bool { return t.state == TransferRunning || t.state == TransferPaused }
 
+// isInBackground reports whether t outlasts a restart of the peer.
+func (t *transfer) isInBackground() bool { return t.req.Detached || t.isKeptOffer }
+
 func (ts *transfers) dropTransfer(t *transfer) (wasListed bool) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
@@ -114,7 +121,7 @@ func (ts *transfers) recordEnd(t *transfer, got share.Got, err error) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	t.state = TransferDone
-	t.path = cmp.Or(got.Path, t.saving)
+	t.path = cmp.Or(got.Path, t.lastTarget())
 	t.savedDir = got.Kind == share.KindDir
 	t.edited = got.Edited.Count
 	t.asideIn = got.SetAsideIn
@@ -140,16 +147,18 @@ func (ts *transfers) recordEnd(t *transfer, got share.Got, err error) {
 
 // runPausable downloads t by the function get. If the user pauses t, it waits until t is resumed, and calls get
 // again. It returns when the download ends for another reason, when t is cancelled, or when ctx ends.
-func (ts *transfers) runPausable(ctx context.Context, t *transfer, get func(context.Context) (share.Got, error)) (share.Got, error) {
+func (s *Server) runPausable(ctx context.Context, t *transfer, get func(context.Context) (share.Got, error)) (share.Got, error) {
+	defer s.removePartsIfRequested(t)
 	for {
-		attempt, end, err := ts.beginAttemptWhenUnpaused(ctx, t)
+		attempt, err := s.transfers.beginAttemptWhenUnpaused(ctx, t)
 		if err != nil {
 			return share.Got{}, err
 		}
+
 		got, err := get(attempt)
-		ts.recordSavedPath(t, got.Path)
 		cause := context.Cause(attempt)
-		end(nil)
+		s.transfers.endAttempt(t)
+
 		switch {
 		case err == nil:
 			return got, nil
@@ -162,20 +171,15 @@ func (ts *transfers) runPausable(ctx context.Context, t *transfer, get func(cont
 	}
 }
 
-// recordSavedPath records the path to which an attempt has saved the download, and reports whether the path has
-// changed.
-func (ts *transfers) recordSavedPath(t *transfer, path string) (changed bool) {
+func (ts *transfers) endAttempt(t *transfer) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
-	if path == "" || path == t.saving {
-		return false
-	}
-	t.saving = path
-	return true
+	t.stop(nil)
+	t.isAttempting = false
 }
 
 // beginAttemptWhenUnpaused waits while t is paused, and returns the context for the next attempt.
-func (ts *transfers) beginAttemptWhenUnpaused(ctx context.Context, t *transfer) (context.Context, context.CancelCauseFunc, error) {
+func (ts *transfers) beginAttemptWhenUnpaused(ctx context.Context, t *transfer) (context.Context, error) {
 	for {
 		ts.mu.Lock()
 		changed := t.changed.Next()
@@ -184,15 +188,16 @@ func (ts *transfers) beginAttemptWhenUnpaused(ctx context.Context, t *transfer) 
 		if state == TransferRunning && !cancelled {
 			ctx, stop := context.WithCancelCause(ctx)
 			t.stop = stop
+			t.isAttempting = true
 			ts.mu.Unlock()
-			return ctx, stop, nil
+			return ctx, nil
 		}
 		ts.mu.Unlock()
 		if cancelled {
-			return nil, nil, errCancelled
+			return nil, errCancelled
 		}
 		if err := chans.Await(ctx, changed); err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 	}
 }
@@ -206,6 +211,18 @@ func (ts *transfers) findByID(id string) (*transfer, error) {
 }
 
 // changeState pauses, resumes or cancels the transfer that req names.
+func (s *Server) changeState(op string, req TransferRequest) (*TransferChanged, error) {
+	s.transfers.mu.Lock()
+	t, err := s.transfers.findByID(req.ID)
+	s.transfers.mu.Unlock()
+	if err != nil {
+		return nil, err
+	}
+
+	defer s.removePartsIfRequested(t)
+	return s.transfers.changeState(op, req)
+}
+
 func (ts *transfers) changeState(op string, req TransferRequest) (*TransferChanged, error) {
 	id := req.ID
 	ts.mu.Lock()
@@ -217,6 +234,7 @@ func (ts *transfers) changeState(op string, req TransferRequest) (*TransferChang
 	var cause error
 	switch {
 	case op == "cancel" && !t.isActive():
+		t.remove = req.Remove
 		ts.list = slices.DeleteFunc(ts.list, func(other *transfer) bool { return other == t })
 		return &TransferChanged{ID: id, State: TransferCancelled}, nil
 	case !t.isActive():
@@ -250,7 +268,8 @@ func (ts *transfers) changeState(op string, req TransferRequest) (*TransferChang
 }
 
 // withProgressTracking returns o with callbacks that record the state of the download in t.
-func (ts *transfers) withProgressTracking(t *transfer, o share.GetOptions) share.GetOptions {
+func (s *Server) withProgressTracking(t *transfer, o share.GetOptions) share.GetOptions {
+	ts := &s.transfers
 	tell := o.Progress
 	o.Progress = func(p share.Progress) {
 		ts.mu.Lock()
@@ -268,6 +287,7 @@ func (ts *transfers) withProgressTracking(t *transfer, o share.GetOptions) share
 		t.name = name
 		t.content = id
 	}
+	o.Saving = func(path string) { s.addTarget(t, path) }
 	return o
 }
 

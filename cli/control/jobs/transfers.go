@@ -4,7 +4,8 @@
 // offers lists and accepts the offers.
 //
 // Begin reading with state.go, which shows the states of a download, and with Server.serveDownloadRequest. restart.go
-// retries downloads, automatically or when a user asks for it. activity.go serves the list of past transfers.
+// retries downloads, automatically or when a user asks for it. parts.go deletes their partial files. activity.go serves
+// the list of past transfers.
 //
 // It is for p2pshare itself, and may change.
 package jobs
@@ -19,6 +20,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -233,14 +235,8 @@ func (s *Server) serveDownloadRequest(
 
 	whole, cancel := api.WithTimeout(r.Context(), req.Timeout)
 	defer cancel()
-	got, err := s.transfers.runPausable(whole, t, func(ctx context.Context) (share.Got, error) {
-		return s.cfg.Library.Get(ctx, t.what, s.transfers.withProgressTracking(t, options))
-	})
-
-	isRemovalRequested := s.removePartialIfRequested(t)
-	if isRemovalRequested && errors.Is(err, errCancelled) {
-		err = errGivenUp
-	}
+	got, err := s.runPausable(whole, t, func(ctx context.Context) (share.Got, error) { return s.attemptDownload(ctx, t, options) })
+	err = s.transfers.explainCancel(t, err)
 	if err != nil && !errors.Is(err, share.ErrPartial) {
 		return nil, s.cfg.Explain(r.Context(), t.what, err)
 	}
@@ -248,6 +244,15 @@ func (s *Server) serveDownloadRequest(
 	done := api.NewDone(got)
 	done.OwnShare = got.BytesFetched == 0 && isOwnShare(s.cfg.Library, got)
 	return done, nil
+}
+
+// attemptDownload makes one attempt at t, which is not the download of an offer.
+func (s *Server) attemptDownload(ctx context.Context, t *transfer, o share.GetOptions) (share.Got, error) {
+	got, err := s.cfg.Library.Get(ctx, t.what, s.withProgressTracking(t, o))
+	if err == nil {
+		s.transfers.forgetTarget(got.Path)
+	}
+	return got, err
 }
 
 // isOwnShare reports whether the user has added the content of a download under the same name.
@@ -337,15 +342,9 @@ func (s *Server) parseGetOptions(req GetRequest) (o share.GetOptions, err error)
 // the peer resumes it.
 func (s *Server) runDetachedTransfer(ctx context.Context, t *transfer, o share.GetOptions) error {
 	o.Patience = backgroundPatience
-	got, err := s.retryUntilDone(ctx, t, func(ctx context.Context) (share.Got, error) {
-		got, err := s.cfg.Library.Get(ctx, t.what, s.transfers.withProgressTracking(t, o))
-		if err != nil && s.transfers.recordSavedPath(t, got.Path) {
-			s.saveTransferList() // save the path, so that the partial file can be deleted if the user cancels the transfer after a restart
-		}
-		return got, err
-	})
+	got, err := s.retryUntilDone(ctx, t, func(ctx context.Context) (share.Got, error) { return s.attemptDownload(ctx, t, o) })
 	if ctx.Err() != nil && err != nil {
-		s.removePartialIfRequested(t) // delete the partial file now, because cancelled transfers are not recorded for the next run
+		s.saveNewTargets()
 		return nil
 	}
 
@@ -356,7 +355,6 @@ func (s *Server) runDetachedTransfer(ctx context.Context, t *transfer, o share.G
 		s.cfg.Log.Info("background download complete", "id", got.ID, "bytes", got.BytesFetched, "took", got.Took)
 	}
 
-	s.removePartialIfRequested(t)
 	s.transfers.recordEnd(t, got, err)
 	s.saveTransferList()
 	return nil
@@ -405,15 +403,12 @@ func (s *Server) changeTransfer(ctx context.Context, g *errgroup.Group, op strin
 	if op == "again" || (op == "resume" && old != nil) {
 		changed, err = s.restartTransfer(ctx, g, req)
 	} else {
-		changed, err = s.transfers.changeState(op, req)
+		changed, err = s.changeState(op, req)
 	}
 	if err != nil {
 		return nil, err
 	}
 
-	if req.Remove && old != nil { // a running transfer deletes its partial file when it has stopped
-		s.removePartial(old.path)
-	}
 	s.saveTransferList()
 	return changed, nil
 }
@@ -485,9 +480,12 @@ type Server struct {
 	activeOffers sync.Map   // the IDs of the offers that are being downloaded
 	asked        sync.Map   // the IDs of open requests for files; their own API calls download what arrives
 	recording    sync.Mutex // held while the file TransfersName is written
+
+	hasUnsavedTargets atomic.Bool   // the file TransfersName lacks a target
+	targetAdded       chan struct{} // has an element if keepSavingTargets has work
 }
 
-func New(cfg Config) *Server { return &Server{cfg: cfg} }
+func New(cfg Config) *Server { return &Server{cfg: cfg, targetAdded: make(chan struct{}, 1)} }
 
 // Run resumes the background downloads of an earlier run, and downloads accepted offers until ctx ends. It
 // uses goroutines of g, and returns immediately.
@@ -495,6 +493,7 @@ func (s *Server) Run(ctx context.Context, g *errgroup.Group) {
 	if s.cfg.Serves {
 		s.resumeRecordedTransfers(ctx, g)
 		g.Go(func() error { return s.downloadAcceptedOffers(ctx, g) })
+		g.Go(func() error { return s.keepSavingTargets(ctx) })
 	}
 }
 

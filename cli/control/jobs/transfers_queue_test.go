@@ -84,7 +84,7 @@ func TestWhatWasGivenUpGoesThoughThePeerStops(t *testing.T) {
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
-	x := &transfer{req: GetRequest{Detached: true}, saving: path, cancelled: true, remove: true}
+	x := &transfer{req: GetRequest{Detached: true}, targets: []string{path}, cancelled: true, remove: true}
 	if err := jobs.runDetachedTransfer(ctx, x, share.GetOptions{}); err != nil {
 		t.Error(err)
 	}

@@ -160,7 +160,7 @@ func (t *offerDownload) downloadToFreeName(ctx context.Context, i int, item repo
 		return report.Got{}, errItemGone
 	}
 	o := download.Options{Dir: t.options.Dir, Target: t.options.Target, Output: t.options.Output, Force: t.options.Force, Peers: []peer.AddrInfo{{ID: t.offer.From}},
-		Include: t.include[i], Progress: func(p report.Progress) { t.reportProgress(i, p) }, NoteMessage: t.sendNote}
+		Include: t.include[i], Progress: func(p report.Progress) { t.reportProgress(i, p) }, NoteMessage: t.sendNote, Saving: t.options.Saving}
 	mayNumber := !o.Force && o.Target == "" && o.Output == nil
 	for number := 1; number <= download.CopiesMax; number++ {
 		if mayNumber && isTakenByOtherSize(o.Dir, item, number) {

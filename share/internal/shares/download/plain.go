@@ -192,6 +192,7 @@ func (p PlainKind) saveFileWithAttrs(ctx context.Context, c resolve.Candidate, a
 func (d *Download) saveFileAt(ctx context.Context, f *saving.File, at target, c resolve.Candidate) error {
 	shared := d.checkFileTarget(ctx, at, c)
 	f.Replace = d.options.Force && shared == nil
+	d.reportFileTarget(at, f.Replace)
 	rememberScope := sync.OnceValue(func() error { return d.RememberScope(at.path, f.ID, nil) })
 	f.CheckReplace = func() error {
 		if err := d.checkFileTarget(ctx, at, c); err != nil { // the user may share or edit the file meanwhile

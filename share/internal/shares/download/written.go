@@ -85,6 +85,7 @@ func (d *Download) markPrivateEntries(target string) {
 
 // rememberScopeOfTree is RememberScope for a directory.
 func (f *folder) rememberScopeOfTree() error {
+	f.reportTarget(f.at)
 	if !f.JoinsOtherFiles(f.at.path) {
 		return f.RememberScope(f.at.path, f.origin.ID, f.tree.Contents)
 	}

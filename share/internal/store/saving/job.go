@@ -2,9 +2,7 @@ package saving
 
 import (
 	"context"
-	"errors"
 	"io"
-	"io/fs"
 	"os"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -57,38 +55,3 @@ type Copies interface {
 type Copier func(file *fetch.SmallFile, buf *[content.GroupSize]byte) bool
 
 func (j *Job) countCopied(bytes int64) { j.Sources.CountReceived(j.Here.Source(), bytes) }
-
-// Abandon removes the partial file or directory of an interrupted download. name is the path in root where
-// the complete download would have been saved. Abandon does nothing if another download is using the partial
-// data.
-func Abandon(root *os.Root, name string) error {
-	temp := tempName(root, name)
-	info, err := root.Lstat(temp)
-	if errors.Is(err, fs.ErrNotExist) || (err == nil && !info.IsDir() && !info.Mode().IsRegular()) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	lock := temp
-	if info.IsDir() {
-		lock = tempName(root, temp) // as in Tree.buildUnderTempName
-	}
-	f, err := root.OpenFile(lock, os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	if free, err := disk.TryLock(f); err != nil || !free {
-		return err
-	}
-	mine, err1 := f.Stat()
-	there, err2 := root.Lstat(lock)
-	if errors.Join(err1, err2) != nil || !os.SameFile(mine, there) {
-		return nil // another download has completed and renamed the partial file
-	}
-	if there, err := root.Lstat(temp); err != nil || !os.SameFile(info, there) {
-		return root.Remove(lock) // another download has finished before the call of OpenFile, so this call has created an empty file
-	}
-	return errors.Join(root.RemoveAll(temp), root.RemoveAll(lock))
-}
