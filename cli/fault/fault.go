@@ -104,6 +104,8 @@ type Error struct {
 	Existing string `json:"existing,omitempty"`
 	// for a download whose target is taken: absolute path at which it can be saved instead
 	Beside string `json:"beside,omitempty"`
+	// for a download whose target is taken: true if that is an untouched download of another version, from the same publisher
+	IsOldVersion bool `json:"is_old_version,omitempty"`
 
 	Kind string `json:"kind,omitempty"` // more specific than Reason, for programs that show their own messages
 	// key of Message, if it is more specific than Kind. The files in cli/language have a text for each key and kind.
@@ -388,6 +390,7 @@ func Of(err error) *Error {
 	if taken, ok := errors.AsType[*share.ExistsError](err); ok && e.Code == Refused {
 		e.Existing = taken.Path
 		e.Beside = taken.Beside
+		e.IsOldVersion = taken.IsOldVersion
 	}
 	if errors.Is(err, share.ErrSenderStopped) {
 		e.Key = "offer.cancelled"

@@ -125,6 +125,8 @@ type ExistsError struct {
 	Err    error
 	Path   string // absolute path of the existing file or directory
 	Beside string // absolute path that is unused, or has an earlier copy of the same directory
+	// IsOldVersion is true if the existing file is an untouched download of another version, from the same publisher.
+	IsOldVersion bool
 }
 
 func (e *ExistsError) Error() string { return e.Err.Error() }

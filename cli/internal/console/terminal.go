@@ -123,8 +123,13 @@ func (c *Console) AskForConsent(ctx context.Context, question string) (agrees, h
 
 // Confirm asks a question to which Enter means yes.
 func (c *Console) Confirm(ctx context.Context, question string) bool {
-	answer, err := c.Ask(ctx, bufio.NewReaderSize(c.IO.In, AnswerMax), question+" "+c.errStyle.Bold("[Y/n]")+" ")
+	answer, err := c.Choose(ctx, question, "[Y/n]")
 	return err == nil && (answer == "" || IsYes(answer))
+}
+
+// Choose asks a question that ends with its choices, and returns the answer.
+func (c *Console) Choose(ctx context.Context, question, choices string) (string, error) {
+	return c.Ask(ctx, bufio.NewReaderSize(c.IO.In, AnswerMax), question+" "+c.errStyle.Bold(choices)+" ")
 }
 
 // ReadLines returns the lines that the user types, without the spaces around them. A line of more than AnswerMax bytes

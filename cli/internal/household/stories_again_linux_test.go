@@ -41,6 +41,29 @@ func TestSecondSendingMayReplaceTheFirst(t *testing.T) {
 	})
 }
 
+func TestSecondGetOffersToReplaceOnlyAnUntouchedFile(t *testing.T) {
+	tellStory(t, func(w *world) {
+		ann, bob := w.addServer("ann"), w.addServer("bob")
+		publish := func(text string) { w.expect(ann, exitDone, "add "+w.saveFile(ann, "plan.txt", text)) }
+		publish("monday")
+		w.expect(bob, exitDone, "get plan.txt")
+
+		publish("tuesday")
+		w.answerOnce(bob, "get plan.txt", `r to replace it`, "", exitDone)
+		w.expectText(bob, "plan.txt", "monday")
+		w.expectText(bob, "plan (2).txt", "tuesday")
+
+		publish("wednesday")
+		w.answerOnce(bob, "get plan.txt", `r to replace it`, "r", exitDone)
+		w.expectText(bob, "plan.txt", "wednesday")
+
+		w.saveFile(bob, "plan.txt", "mine")
+		publish("thursday")
+		w.answerOnce(bob, "get plan.txt", `Save the download as .*\[Y/n\]`, "r", exitRefused)
+		w.expectText(bob, "plan.txt", "mine")
+	})
+}
+
 func TestSenderLearnsOfFilesThatWereTakenOut(t *testing.T) {
 	tellStory(t, func(w *world) {
 		ann, bob := w.addServer("ann"), w.addServer("bob")

@@ -114,7 +114,7 @@ and the exit code is 12.`,
 
 	flags := cmd.Flags()
 	flags.StringVarP(&f.output, "output", "o", "", "save as `PATH`, or in that folder; - is stdout")
-	flags.BoolVar(&f.Force, "force", false, "replace files that differ; those in a folder are kept in .p2pshare-old")
+	flags.BoolVar(&f.Force, "force", false, "replace files that differ; your own are kept in .p2pshare-old")
 	console.AddListFlag(cmd, &f.seedFrom, "seed-from", "copy parts that this `DIR` has instead of downloading them (repeatable)")
 	flags.StringVar(&f.From, "from", "", "accept only files of this `DEVICE`: a device ID or a contact")
 	flags.StringVar(&f.Path, "path", "", "download only this `PATH` in the folder")
@@ -273,10 +273,14 @@ func runGet(con *console.Console, cmd *cobra.Command, what string, f getFlags) (
 		err = attempt() // the second attempt has a new timeout, because choosing takes time
 	}
 
-	if other := askForOtherName(cmd.Context(), con, err); other != "" {
+	switch askAboutTakenName(cmd.Context(), con, err) {
+	case keepBoth:
 		req.Dir = ""
-		req.Target = other
+		req.Target = fault.Of(err).Beside
 		req.Force = false
+		err = attempt()
+	case replaceOld:
+		req.Force = true
 		err = attempt()
 	}
 
@@ -295,18 +299,40 @@ func (f *getFlags) typedName(req jobs.GetRequest) string {
 	return cmp.Or(req.Path, req.What)
 }
 
-// askForOtherName offers the path that err suggests in place of a target that is taken. It returns the path if the user accepts it, or "".
-func askForOtherName(ctx context.Context, con *console.Console, err error) string {
+// takenNameAnswer is what the user wants if the target of a download is taken.
+type takenNameAnswer int
+
+const (
+	saveNothing takenNameAnswer = iota
+	keepBoth
+	replaceOld
+)
+
+// askAboutTakenName offers the path that err suggests in place of a target that is taken. It offers to replace the target only if that
+// is an untouched old version. Enter keeps both, because a name like scan.pdf may now mean another document.
+func askAboutTakenName(ctx context.Context, con *console.Console, err error) takenNameAnswer {
 	e := fault.Of(err)
 	if e == nil || e.Beside == "" || !con.IsInteractive() {
-		return ""
+		return saveNothing
 	}
 
-	question := fmt.Sprintf("%s\nSave the download as %q?", e.Message, console.RelativePath(e.Beside))
-	if !con.Confirm(ctx, question) {
-		return ""
+	situation := e.Message
+	choices := "[Y/n]"
+	if e.IsOldVersion {
+		situation = share.Escape(console.RelativePath(e.Existing)) + " is an earlier download from the same publisher, and you have not changed it"
+		choices = "[Y/n, or r to replace it]"
 	}
-	return e.Beside
+
+	answer, err := con.Choose(ctx, fmt.Sprintf("%s\nSave the download as %q?", situation, console.RelativePath(e.Beside)), choices)
+	switch {
+	case err != nil:
+		return saveNothing
+	case answer == "" || console.IsYes(answer):
+		return keepBoth
+	case e.IsOldVersion && (strings.EqualFold(answer, "r") || strings.EqualFold(answer, "replace")):
+		return replaceOld
+	}
+	return saveNothing
 }
 
 func (f *getFlags) makeRequest(cmd *cobra.Command, s *config.Settings, what string) (jobs.GetRequest, error) {

@@ -64,7 +64,7 @@ func (s *scan) enterFolderMode() {
 	entered, agreed := s.disk.describeDisk(s.root).followChmod(s.rootInfo, was, wanted)
 	switch {
 	case s.joining && s.state.Files == 0 && was.DiskMode == 0: // the mode protects nothing yet
-		if saving.FindReadRights(modes.OnDisk(s.rootInfo)&^modes.OfVersion(wanted), true) == 0 {
+		if disk.FindReadRights(modes.OnDisk(s.rootInfo)&^modes.OfVersion(wanted), true) == 0 {
 			agreed = modes.OfVersion(wanted)
 		}
 	case wanted.ID == index.Dir:
@@ -187,7 +187,7 @@ func (d modeDisk) followChmod(info fs.FileInfo, was state.LocalFile, wanted inde
 	}
 	// The entry was here before the join, or before modes were synced. The more private of the two modes counts.
 	entered = d.limitToDisk(modes.OfVersion(wanted), info)
-	if saving.FindReadRights(now&^entered, isDir) != 0 {
+	if disk.FindReadRights(now&^entered, isDir) != 0 {
 		return entered, now
 	}
 	return entered, entered
@@ -197,7 +197,7 @@ func (d modeDisk) followChmod(info fs.FileInfo, was state.LocalFile, wanted inde
 // on this disk could give them.
 func (d modeDisk) limitToDisk(mode fs.FileMode, info fs.FileInfo) fs.FileMode {
 	now := modes.OnDisk(info)
-	if taken := saving.FindReadRights(mode&^now, info.IsDir()); taken != 0 && d.hasModes && taken&d.probe.Probe(d.root).Usual != 0 {
+	if taken := disk.FindReadRights(mode&^now, info.IsDir()); taken != 0 && d.hasModes && taken&d.probe.Probe(d.root).Usual != 0 {
 		return mode & (now | 0o700)
 	}
 	return mode

@@ -13,7 +13,6 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/lookup/resolve"
-	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/listing"
 	"github.com/p2pshare/p2pshare/share/internal/store/saving"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
@@ -34,18 +33,6 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 		d.sources.ExpectBytes(ctx, t.Size) // more connections open while the attributes are downloaded
 	}
 
-	// A new directory needs the versions only at its end, so its first file does not wait for them.
-	awaitFiles := sync.OnceValues(func() (catalog.FileVersions, error) {
-		if t.IsUntouched() {
-			saved, _ := d.Catalog.Saved(at.path) // without a record, the directory is only completed
-			return saved.Files, nil
-		}
-		return t.FileVersions()
-	})
-	var reading sync.WaitGroup
-	reading.Go(func() { awaitFiles() }) // the next call returns the same result
-	defer reading.Wait()
-
 	// The attributes are downloaded before the files, because the catalog records the modification time of each
 	// saved file, which must not change later.
 	t.ID = c.ID
@@ -64,18 +51,24 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 		if err != nil {
 			return err
 		}
-		at = d.placeTarget(target{base: filepath.Base(real), name: at.name}, parent)
+		at = d.placeTarget(target{base: filepath.Base(real)}, parent)
 		defer at.close()
 		got.Path = at.typed
 	}
 
-	f := &folder{Download: d, tree: t, content: c, list: list, at: at, origin: d.describeOrigin(c, d.options.Path), awaitFiles: awaitFiles}
-	err = f.saveTree(ctx)
+	f := &folder{Download: d, tree: t, content: c, list: list, at: at, origin: d.describeOrigin(c, d.options.Path)}
+	f.awaitOffered = sync.OnceValues(t.ListOffered)
+	if !t.IsUntouched() { // a new directory needs the versions only at its end, so its first file does not wait for them
+		var reading sync.WaitGroup
+		reading.Go(func() { f.awaitOffered() }) // the next call returns the same result
+		defer reading.Wait()
+	}
+
+	err = f.saveTree(ctx, got)
 	got.Size = t.Size // without the files behind links
 	if err != nil {
-		return err
+		return f.offerOtherName(err, at.typed, f.isUpdatableCopy)
 	}
-	f.recordEnd(t.Problems.Count == 0 && len(d.options.Include) == 0)
 	t.StoreNotes(ctx, d.Catalog, d.attrsID) // after an error, the next download reads the files
 	f.addDifferencesToResult(got)
 	t.NoteDifferences()
@@ -123,7 +116,7 @@ func (f *folder) reshareTree(ctx context.Context, got Got) error {
 	r.Attrs = attrs
 	r.Size += t.LinkedSize
 	r.LinkedSize = t.LinkedSize
-	return f.reshareCopy(r, !got.Already, rest)
+	return f.reshareCopy(r, !got.Already || t.Update.HasChangedAttrs(), rest)
 }
 
 // isInsideCopy reports whether the target is inside options.Target, which seems to be an earlier copy without a record. A

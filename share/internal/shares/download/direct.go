@@ -77,8 +77,6 @@ func (o directKind) FindContent(ctx context.Context) (c resolve.Candidate, err e
 	if o.Book.Blocked("", o.item.ID) {
 		return c, report.Errorf("%s is blocked: %w", o.item.ID, report.ErrRefused)
 	}
-	o.private = o.item.Private
-	o.executable = o.item.Executable
 	o.sources.RestrictToSender()
 	o.sources.ExpectBytes(ctx, o.item.Size)
 	for _, p := range o.options.Peers {
@@ -94,7 +92,7 @@ func (o directKind) ChooseScope(ctx context.Context, _ resolve.Candidate) (repor
 
 // SaveFile gives a file the time and mode from its item.
 func (o directKind) SaveFile(ctx context.Context, c resolve.Candidate, got *Got) error {
-	return o.saveFileWithAttrs(ctx, c, disk.AttrsOfSingleFile(o.item.Mtime, o.item.Private, o.item.Executable), got)
+	return o.saveSingleFile(ctx, c, disk.AttrsOfSingleFile(o.item.Mtime, o.item.Private, o.item.Executable), got)
 }
 
 // SaveDir refuses a directory that is larger than its sender has said. Without Force, it adds no files to an existing
@@ -112,7 +110,7 @@ func (o directKind) SaveDir(ctx context.Context, c resolve.Candidate, list *list
 		return err
 	}
 	defer at.close()
-	if !o.options.Force && at.isTaken() && o.Catalog.CompareWithSaved(at.path, at.name, c.ID) != catalog.SameCopy {
+	if !o.options.Force && at.isTaken() && o.Catalog.CompareWithSaved(at.path, o.describeOrigin(c, "")) != catalog.SameCopy {
 		return o.offerOtherName(fmt.Errorf("%s: %w", names.Escape(at.typed), report.ErrExists), at.typed, nil)
 	}
 	if o.item.AdmitEntries != nil {

@@ -11,7 +11,8 @@
 // Package follow adds a kind that updates a followed directory.
 //
 //	target.go                decides where a download is saved
-//	folder.go, ownshares.go  decide what it may change there
+//	folder.go, single.go     update a copy that is there, by the rules of package copies
+//	ownshares.go             protects the user's shares
 //	reshare.go               decides who may download it from this peer
 //	progress.go              reports its progress to the sources
 //	stay.go                  keeps it seeding after its end, while its swarm needs it
@@ -137,8 +138,6 @@ type Download struct {
 	isTargetCopy  bool   // options.Target is an earlier copy, although the catalog has no record of it
 
 	// Settings that a Kind may change.
-	private     bool                                // the file is private, or may be
-	executable  bool                                // the file is a program
 	selected    disk.Attrs                          // of the file that options.Path selects
 	lacksAttrs  bool                                // the directory has attributes, but no reachable device has sent them
 	onlyAttrsOf names.Path                          // the one file whose attributes are needed; empty: all

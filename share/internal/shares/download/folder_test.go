@@ -215,9 +215,9 @@ func TestNameGivenToAnotherFolderLosesNothing(t *testing.T) {
 	ann, bob := startPerson(t), startPerson(t)
 	ann.publish("DCIM", "1=a 2=b 3=c")
 	bob.mustGet(ann, "DCIM", share.GetOptions{})
-	ann.publish("DCIM", "1=d 2=e 3=f 4=g")
+	ann.publish("DCIM", "1=d 4=e 5=f 6=g")
 	bob.mustBeOffered("DCIM (2)", ann, "DCIM", share.GetOptions{})
-	ann.publish("DCIM", "1=h 2=i")
+	ann.publish("DCIM", "1=h 7=i")
 	bob.mustBeOffered("DCIM (3)", ann, "DCIM", share.GetOptions{})
 	bob.mustHave("DCIM", "1=a 2=b 3=c")
 
@@ -226,6 +226,82 @@ func TestNameGivenToAnotherFolderLosesNothing(t *testing.T) {
 	ann.publish("DCIM", "1=m")
 	bob.mustGet(ann, "DCIM", share.GetOptions{Force: true})
 	bob.mustHave("DCIM/.p2pshare-old", "yours/1=a yours/2=b yours/3=c yours (2)/1=j")
+}
+
+func TestRewrittenFolderIsUpdatedAndLosesNothing(t *testing.T) {
+	t.Parallel()
+	for _, force := range []bool{false, true} {
+		ann, bob := startPerson(t), startPerson(t)
+		ann.publish("DCIM", "1=a 2=b 3=c")
+		bob.mustGet(ann, "DCIM", share.GetOptions{})
+
+		ann.publish("DCIM", "1=d 2=e 3=f 4=g")
+		bob.mustGet(ann, "DCIM", share.GetOptions{Force: force})
+		bob.mustHave("DCIM", ".p2pshare-old/yours/1=a .p2pshare-old/yours/2=b .p2pshare-old/yours/3=c 1=d 2=e 3=f 4=g")
+
+		bob.must(os.Rename(bob.path("DCIM/.p2pshare-old/yours/1"), bob.path("DCIM/1")))
+		checkNames(t, "SetAside", bob.mustGet(ann, "DCIM", share.GetOptions{Force: force}).SetAside, "1")
+	}
+}
+
+func TestPartUnderOwnNameIsRecognizedByItsOrigin(t *testing.T) {
+	t.Parallel()
+	ann, cat, bob := startPerson(t), startPerson(t), startPerson(t)
+	o := share.GetOptions{Path: "train", Target: bob.path("data")}
+	ann.publish("set", "train/a=1 train/b=2 test/c=3")
+	bob.mustGet(ann, "set", o)
+	ann.publish("set", "train/a=4 train/b=2 test/c=3")
+	bob.mustGet(ann, "set", o)
+	bob.mustHave("data", "a=4 b=2")
+
+	cat.publish("set", "train/a=5 train/b=6")
+	bob.mustBeOffered("data (2)", cat, "set", o)
+	bob.mustHave("data", "a=4 b=2")
+
+	o.Path = "test"
+	bob.mustGet(ann, "set", o)
+	bob.mustHave("data", "a=4 b=2 test/c=3")
+}
+
+func TestForceSetsAsideAnEditWhereAFolderGoes(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPerson(t), startPerson(t)
+	ann.publish("site", "a=1 notes=2")
+	bob.mustGet(ann, "site", share.GetOptions{})
+	bob.write("site", "notes=bob")
+
+	ann.publish("site", "a=1 notes/new=3")
+	bob.mustGet(ann, "site", share.GetOptions{Force: true})
+	bob.mustHave("site", ".p2pshare-old/yours/notes=bob a=1 notes/new=3")
+}
+
+func TestUpdateDeletesOnlyItsOwnNeedlessParts(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPerson(t), startPerson(t)
+	ann.publish("backup", "a=1 monday=2")
+	bob.mustGet(ann, "backup", share.GetOptions{})
+	large := sharetest.Bytes(2*content.GroupSize, "part")
+	ours := bob.Write(t, "backup/.monday.p2p-part", large)
+	other := bob.Write(t, "backup/.film.p2p-part", large)
+
+	ann.publish("backup", "a=1 tuesday=3")
+	bob.mustGet(ann, "backup", share.GetOptions{})
+	if _, err := os.Lstat(ours); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("the part of a removed file is still there: %v", err)
+	}
+	sharetest.MustHold(t, other, large)
+}
+
+func TestPartDoesNotKeepAFolderThatBecomesAFile(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPerson(t), startPerson(t)
+	ann.publish("site", "a=1 docs/b=2")
+	bob.mustGet(ann, "site", share.GetOptions{})
+	bob.write("site", "docs/.c.p2p-part=3")
+
+	ann.publish("site", "a=1 docs=4")
+	bob.mustGet(ann, "site", share.GetOptions{})
+	bob.mustHave("site", ".p2pshare-old/yours/docs/b=2 a=1 docs=4")
 }
 
 func TestForceKeepsWhatItReplacesInAnotherFolder(t *testing.T) {

@@ -1,14 +1,12 @@
 package download
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/lookup/resolve"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/saving"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
@@ -96,35 +94,6 @@ func (d *Download) findOwnShares(target string, id content.ID) (shares []ownShar
 // isSpare reports whether a share exists only for a pin that no longer depends on it.
 func (d *Download) isSpare(r catalog.Record) bool {
 	return r.IsForPin() && d.IsSpareSource != nil && d.IsSpareSource(r.ID)
-}
-
-// checkFileTarget returns ErrInTheWay if saving a single file would harm a share of the user.
-func (d *Download) checkFileTarget(ctx context.Context, at target, c resolve.Candidate) error {
-	all := []string{"."}
-	err := d.checkOwnShares(at.path, c.ID, change{written: all, own: all})
-	if err != nil && d.isUntouchedDownload(ctx, at, c) {
-		return d.checkOwnShares(at.path, c.ID, change{written: all})
-	}
-	return err
-}
-
-// isUntouchedDownload reports whether the file at a target still has the content that a download has saved.
-func (d *Download) isUntouchedDownload(ctx context.Context, at target, c resolve.Candidate) bool {
-	saved := d.Catalog.SavedFile(at.path)
-	if saved.IsZero() { // earlier releases have recorded only the version of a name
-		last, _, _ := d.Catalog.LastVersion(c.Envelope.Sender, c.Name) // after an error, the file counts as the user's
-		saved = last.ID
-	}
-	if saved.IsZero() {
-		return false
-	}
-	f, info, err := disk.OpenSharedPath(at.path)
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	id, _, err := disk.Hash(ctx, f, info.Size(), true, func(int) {})
-	return err == nil && id == saved
 }
 
 // offerOtherName adds to an ErrExists the first numbered name beside path at which the download will succeed. That is an unused

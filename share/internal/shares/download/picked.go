@@ -11,7 +11,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
-// fetchSelectedAttrs finds the time and mode of the one file that is saved from the directory c. Without them, the file is private.
+// fetchSelectedAttrs finds the time and mode of the one file that is saved from the directory c. They stay zero if
+// they can't be had.
 func (d *Download) fetchSelectedAttrs(ctx context.Context, c resolve.Candidate, file names.Path) error {
 	if d.options.Output != nil {
 		return nil
@@ -22,7 +23,6 @@ func (d *Download) fetchSelectedAttrs(ctx context.Context, c resolve.Candidate, 
 		defer all.Discard()
 		d.selected = selectAttrs(all, file)
 	}
-	d.private = d.selected.Path == ""
 	return err
 }
 

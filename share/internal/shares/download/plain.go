@@ -4,16 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"path"
-	"path/filepath"
-	"sync"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/lookup/resolve"
-	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/listing"
-	"github.com/p2pshare/p2pshare/share/internal/store/saving"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/manifest"
@@ -114,117 +109,7 @@ func (p PlainKind) SaveFile(ctx context.Context, c resolve.Candidate, got *Got) 
 	if m := OpenManifest(c); m.ID == c.ID { // otherwise the manifest describes the directory that has the file
 		published = disk.AttrsOfSingleFile(m.Mtime, m.Private, m.Executable)
 	}
-	return p.saveFileWithAttrs(ctx, c, cmp.Or(p.selected, disk.AttrsOfOriginal(c.Original()), published), got)
-}
-
-// mayBePrivate reports whether other users may have been unable to read the original of a single file. That is unknown for a
-// pin or a replica, which is unlisted and has no manifest.
-func mayBePrivate(c resolve.Candidate) bool {
-	if m := OpenManifest(c); !m.ID.IsZero() {
-		return m.Private
-	}
-	return c.Unlisted()
-}
-
-func (p PlainKind) saveFileWithAttrs(ctx context.Context, c resolve.Candidate, attrs disk.Attrs, got *Got) (err error) {
-	at, err := p.chooseAndOpenTarget(c.Name, c.ID, names.KindFile)
-	if err != nil {
-		return err
-	}
-	defer at.close()
-
-	got.Path = at.typed
-	got.Size = max(0, c.Size) // the expected size, in case the download fails
-
-	f := &saving.File{
-		Job:          p.NewJob(),
-		Root:         at.parent,
-		Name:         at.base,
-		ID:           c.ID,
-		Size:         p.expectedSize(c),
-		Meter:        p.Meter,
-		Path:         names.Path(at.base),
-		Hint:         max(c.Size, c.Hint),
-		Given:        at.typed != p.options.Target,
-		Sealed:       p.sealedFile,
-		Private:      p.private || mayBePrivate(c),
-		Executable:   p.executable || OpenManifest(c).Executable,
-		Attrs:        attrs,
-		KeepReplaced: p.keepsReplaced,
-	}
-	p.trustVerifiedFile(f, at.path)
-	if err := p.saveFileAt(ctx, f, at, c); err != nil {
-		return p.offerOtherName(err, at.typed, nil)
-	}
-
-	if f.SetAsideIn != "" {
-		got.SetAside.Add(at.base)
-		got.SetAsideIn = filepath.Join(filepath.Dir(at.path), filepath.FromSlash(f.SetAsideIn))
-	}
-	if p.Scope.IsUnlimited() { // the file that was replaced may have been restricted
-		if err := p.Catalog.Unrestrict(at.path); err != nil {
-			return err
-		}
-	}
-
-	// Sync the directory in parallel with the write to the catalog.
-	named := make(chan error, 1)
-	go func() { named <- disk.SyncRoot(at.parent, path.Dir(at.base)) }()
-	defer func() { err = errors.Join(err, <-named) }()
-
-	got.Size = f.Size
-	got.Already = f.Already
-	if f.IsUnread {
-		got.Unread = 1
-	}
-	p.recordSingleFile(f, at.path)
-	if c.Size >= 0 && c.Name != "" && c.Size != f.Size {
-		p.Meter.Note("the manifest gives a size of %d bytes, but the content has %d", c.Size, f.Size)
-	}
-
-	if !p.WillReshare() {
-		return p.stopPassingOnOldTerms(c, at.path)
-	}
-	return p.reshareCopy(p.NewRecord(c, *got), !got.Already, []catalog.HashedFile{f.Hashed(at.path)})
-}
-
-// saveFileAt runs f. It replaces an existing file only with Force, and never the user's own file in a share.
-func (d *Download) saveFileAt(ctx context.Context, f *saving.File, at target, c resolve.Candidate) error {
-	shared := d.checkFileTarget(ctx, at, c)
-	f.Replace = d.options.Force && shared == nil
-	d.reportFileTarget(at, f.Replace)
-	rememberScope := sync.OnceValue(func() error { return d.RememberScope(at.path, f.ID, nil) })
-	f.CheckReplace = func() error {
-		if err := d.checkFileTarget(ctx, at, c); err != nil { // the user may share or edit the file meanwhile
-			return err
-		}
-		return rememberScope()
-	}
-
-	if !at.isTaken() {
-		if shared != nil {
-			return shared
-		}
-		if err := rememberScope(); err != nil {
-			return err
-		}
-		return CheckArrived(at.parent, at.base, at.path, f.Run(ctx))
-	}
-
-	err := CheckArrived(at.parent, at.base, at.path, f.Run(ctx))
-	if errors.Is(err, report.ErrExists) {
-		return cmp.Or(shared, err)
-	}
-	if err != nil {
-		return err
-	}
-
-	if f.Already && !d.isRestrictedAlike(at.path) {
-		err = d.rememberNetwork(f.ID, nil)
-		d.SpareOtherFiles()
-		return err
-	}
-	return rememberScope()
+	return p.saveSingleFile(ctx, c, cmp.Or(p.selected, disk.AttrsOfOriginal(c.Original()), published), got)
 }
 
 // FetchListing downloads only a part of a large listing if options.Path selects a file.

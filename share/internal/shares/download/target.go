@@ -14,9 +14,9 @@ import (
 
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/node/retry"
-	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/lookup/resolve"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/store/copies"
 	"github.com/p2pshare/p2pshare/share/internal/store/saving"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -26,17 +26,16 @@ import (
 // target is the place where a download is saved.
 type target struct {
 	parent *os.Root
-	base   string     // name in parent
-	path   string     // absolute; spelled as in the catalog, if that has a record of the place
-	typed  string     // path as the user has spelled it
-	name   names.Name // name of the content that is saved there
+	base   string // name in parent
+	path   string // absolute; spelled as in the catalog, if that has a record of the place
+	typed  string // path as the user has spelled it
 	close  func()
 }
 
 // chooseAndOpenTarget decides where the content is saved, and opens the directory above it. The target may be
 // inside a watched share. Until the target is closed, that share applies d.Scope to the files that arrive.
-func (d *Download) chooseAndOpenTarget(name names.Name, id content.ID, kind names.Kind) (target, error) {
-	at, parent, err := d.chooseTarget(name, id, kind)
+func (d *Download) chooseAndOpenTarget(c resolve.Candidate, kind names.Kind) (target, error) {
+	at, parent, err := d.chooseTarget(c, kind)
 	if err != nil {
 		return at, err
 	}
@@ -44,9 +43,9 @@ func (d *Download) chooseAndOpenTarget(name names.Name, id content.ID, kind name
 }
 
 // chooseTarget returns the names of the target, and the directory above it, which the caller closes.
-func (d *Download) chooseTarget(name names.Name, id content.ID, kind names.Kind) (at target, parent *os.Root, err error) {
-	at.name = name
-	name = cmp.Or(name, names.Name(id.Hex()))
+func (d *Download) chooseTarget(c resolve.Candidate, kind names.Kind) (at target, parent *os.Root, err error) {
+	wanted := copies.Origin{Name: c.Name, Part: d.options.Path, ID: c.ID}
+	name := cmp.Or(wanted.BaseName(), names.Name(c.ID.Hex()))
 	spelled := name
 	if d.what.ID.IsZero() && d.options.Path == "" && names.Escape(string(name)) != string(name) {
 		name = d.what.Name // use the user's spelling, because the publisher's may have hidden characters
@@ -54,7 +53,7 @@ func (d *Download) chooseTarget(name names.Name, id content.ID, kind names.Kind)
 	dir := cmp.Or(d.options.Target, d.options.Dir, ".")
 	d.Catalog.Spellings.Add(dir)
 	if t := d.options.Target; t != "" {
-		if info, err := os.Stat(t); err != nil || !info.IsDir() || (kind == names.KindDir && d.isEarlierDownload(t, name, id)) {
+		if info, err := os.Stat(t); err != nil || !info.IsDir() || (kind == names.KindDir && d.isEarlierDownload(t, name, wanted)) {
 			dir = filepath.Dir(t)
 			at.base = filepath.Base(t)
 		}
@@ -130,8 +129,8 @@ func (d *Download) findRealTarget(c resolve.Candidate, t *saving.Tree, at target
 		return ""
 	}
 
-	saved, isRecorded := d.Catalog.Saved(whole)
-	if !isRecorded || !saving.IsSameOrigin(saved.CopyOf, d.describeOrigin(c, "")) {
+	saved, isRecorded := d.Catalog.SavedHead(whole)
+	if !isRecorded || !saved.IsSame(d.describeOrigin(c, "")) {
 		return ""
 	}
 	return t.FollowLinkAtPart(whole)
@@ -142,10 +141,7 @@ func (d *Download) openDirTarget(c resolve.Candidate) (at target, err error) {
 	if d.options.Output != nil {
 		return at, fmt.Errorf("a folder can't be written to a stream; choose a file in it with --path: %w", report.ErrRefused)
 	}
-	if d.options.Path != "" {
-		c.Name = baseName(d.options.Path)
-	}
-	at, err = d.chooseAndOpenTarget(c.Name, c.ID, names.KindDir)
+	at, err = d.chooseAndOpenTarget(c, names.KindDir)
 	if err != nil {
 		return at, err
 	}
@@ -167,16 +163,16 @@ func (d *Download) CheckOutsideHome(dir string) error {
 
 // isEarlierDownload reports whether dir is an earlier download with the same name or content. It returns false if
 // dir contains an entry with this name that is not part of that download, because then the new download belongs inside dir.
-func (d *Download) isEarlierDownload(dir string, name names.Name, id content.ID) bool {
-	if d.Catalog.CompareWithSaved(dir, name, id) == catalog.NoCopy {
+func (d *Download) isEarlierDownload(dir string, name names.Name, wanted copies.Origin) bool {
+	if d.Catalog.CompareWithSaved(dir, wanted) == catalog.NoCopy {
 		return d.isTargetCopy
 	}
 	inside := filepath.Join(dir, string(name))
 	if _, err := os.Lstat(inside); err != nil {
 		return true
 	}
-	_, hasFileList := d.Catalog.Saved(dir)
-	return hasFileList && d.Catalog.CompareWithSaved(inside, name, id) == catalog.NoCopy
+	_, hasFileList := d.Catalog.SavedHead(dir)
+	return hasFileList && d.Catalog.CompareWithSaved(inside, wanted) == catalog.NoCopy
 }
 
 // localName returns the file name for a published name. This is a different name if the system or the disk of

@@ -10,9 +10,9 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/lookup/resolve"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/store/copies"
 	"github.com/p2pshare/p2pshare/share/internal/store/listing"
 	"github.com/p2pshare/p2pshare/share/internal/store/saving"
-	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
@@ -47,7 +47,7 @@ func (d *Download) findEarlierDownload(c resolve.Candidate) (path string) {
 		return ""
 	}
 
-	at, parent, err := d.chooseTarget(c.Name, c.ID, names.KindDir)
+	at, parent, err := d.chooseTarget(c, names.KindDir)
 	if err != nil {
 		return "" // SaveDir meets the error again
 	}
@@ -57,7 +57,7 @@ func (d *Download) findEarlierDownload(c resolve.Candidate) (path string) {
 		return ""
 	}
 	path = d.spellAsRecorded(filepath.Join(parent.Name(), at.base))
-	if d.Catalog.CompareWithSaved(path, c.Name, c.ID) == catalog.NoCopy {
+	if d.Catalog.CompareWithSaved(path, copies.Origin{Name: c.Name, ID: c.ID}) == catalog.NoCopy {
 		return ""
 	}
 	return path
@@ -115,8 +115,8 @@ func (d *Download) hasUntouchedCopy(c resolve.Candidate) bool {
 		return false
 	}
 
-	saved, ok := d.Catalog.Saved(d.noted.Dir)
-	if !ok || saved.ID != c.ID || saved.Part != "" {
+	saved, ok := d.Catalog.SavedHead(d.noted.Dir)
+	if !ok || saved.IsOld || saved.Origin != saved.Follow(d.describeOrigin(c, "")) {
 		return false
 	}
 	if share, ok := d.findRevisableShare(c, d.noted.Dir); d.WillReshare() && (!ok || (share.ID != c.ID && !share.Own)) {
@@ -187,29 +187,4 @@ func (d *Download) reviseShare(old, r catalog.Record, changed []catalog.HashedFi
 	}
 	d.ScheduleExpiry(r.Term)
 	return err
-}
-
-// trustVerifiedFile lets f skip the reading of a file at path that is unchanged since it was verified.
-func (d *Download) trustVerifiedFile(f *saving.File, path string) {
-	if d.options.Force {
-		d.Catalog.ForgetVerifiedFile(path) // after an error, only a failed repair leaves the record
-		return
-	}
-
-	f.IsVerified = func(now disk.Identity) bool {
-		return d.Catalog.IsVerifiedFile(path, f.ID, now) && (!d.WillReshare() || d.Catalog.CanRecordUnread(f.ID, now.Size))
-	}
-}
-
-// recordSingleFile records a file that is on the disk. After an error, it counts as the user's, and is read again.
-func (d *Download) recordSingleFile(f *saving.File, path string) {
-	record := f.Hashed(path).Record
-	isWorthProof := f.Size > content.GroupSize && record.Identity.IsProof() && (f.Already || record.Identity.ShowsNextWrite())
-	switch {
-	case f.IsUnread:
-	case isWorthProof:
-		d.Catalog.PutVerifiedFile(path, record, !f.Already)
-	case !f.Already:
-		d.Catalog.PutSavedFile(path, f.ID)
-	}
 }

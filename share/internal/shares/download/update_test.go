@@ -40,13 +40,17 @@ func forEachReceiver(t *testing.T, test func(t *testing.T, ann, bob person, o sh
 // publishOld is like publish, with files that are older than their copies.
 func (p person) publishOld(dir, files string) {
 	p.write(dir, files)
+	p.makeOld(dir)
+	p.addAgain(dir)
+}
+
+func (p person) makeOld(dir string) {
 	p.must(filepath.WalkDir(p.path(dir), func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !d.Type().IsRegular() {
 			return err
 		}
 		return os.Chtimes(path, time.Time{}, time.Unix(1e9, 0))
 	}))
-	p.addAgain(dir)
 }
 
 func (p person) addAgain(dir string) { p.Add(p.t, p.path(dir), share.AddOptions{}) }
@@ -157,6 +161,7 @@ func TestCopyWithoutProofsIsReadOnce(t *testing.T) {
 		"restored": func(bob person) {
 			bob.must(os.Rename(bob.path("site"), bob.path("backup")))
 			bob.must(os.CopyFS(bob.path("site"), os.DirFS(bob.path("backup"))))
+			bob.makeOld("site") // as a backup program does; a file whose two times are equal is read each time
 		},
 		"damaged notes": func(bob person) {
 			notes, _ := filepath.Glob(filepath.Join(bob.Dir(), "saved", "*", "*"))
@@ -230,7 +235,7 @@ func TestUpdateFollowsModes(t *testing.T) {
 		got := bob.mustGet(ann, "tool", o)
 		for name, want := range map[string]fs.FileMode{
 			".": 0o700, "dir": 0o700, "run": 0o755, "old": 0o644, "key": 0o600, "both": 0o600,
-			"strict": 0o700, "opened": 0o644, "edited": 0o644,
+			"strict": 0o700, "opened": 0o644, "edited": 0o755,
 		} {
 			bob.mustHaveMode("tool/"+name, want)
 		}

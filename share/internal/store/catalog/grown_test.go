@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/store/copies"
 	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -25,8 +26,8 @@ func TestNoRecordOfTheUserIsEvicted(t *testing.T) {
 			c.Restrict(path, report.Scope{Unlisted: true}, id),
 			c.KeepInNetwork([]content.ID{id}),
 			c.RememberExclusion(Exclusion{Dir: path, Patterns: []string{"*.key"}}),
-			c.PutSaved(SavedDir{Path: path}),
-			c.PutSavedFile(path, id),
+			c.PutSaved(copies.Record{Path: path}),
+			c.PutSavedFile(copies.Record{Path: path}, FileRecord{}),
 			c.PutVersion("ann", names.Name(fmt.Sprint(n)), Version{Seq: 1}),
 			c.PutLinked(id, path),
 			c.PutFarCommand(path))

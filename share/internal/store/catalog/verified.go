@@ -25,17 +25,7 @@ func (c *Catalog) NotesOf(path string) string {
 	return filepath.Join(filepath.Dir(c.db.Path()), "saved", hex.EncodeToString(hashPath(path)[:16]))
 }
 
-// PutVerifiedFile records that the single file at path is on the disk with a content. If isWritten is true, it also does what
-// PutSavedFile does.
-func (c *Catalog) PutVerifiedFile(path string, f FileRecord, isWritten bool) error {
-	records := []hashedRecord{{bucketVerified, f.encode()}}
-	if isWritten {
-		records = append(records, hashedRecord{bucketFetched, f.ID[:]})
-	}
-	return c.putByHash(path, nil, records...)
-}
-
-// ForgetVerifiedFile deletes the record of PutVerifiedFile.
+// ForgetVerifiedFile deletes the proof that PutSavedFile has stored.
 func (c *Catalog) ForgetVerifiedFile(path string) error {
 	if _, ok := c.readVerifiedFile(path); !ok {
 		return nil
@@ -53,14 +43,19 @@ func (c *Catalog) readVerifiedFile(path string) (FileRecord, bool) {
 	return f, err == nil && !f.ID.IsZero()
 }
 
-// IsVerifiedFile reports whether the single file at path, which now has this identity, is unchanged since it had the content id.
-func (c *Catalog) IsVerifiedFile(path string, id content.ID, now disk.Identity) bool {
+// FindVerifiedContent returns the content of the single file at path, which now has this identity. It is zero unless the file is
+// unchanged since it was verified.
+func (c *Catalog) FindVerifiedContent(path string, now disk.Identity) content.ID {
 	f, ok := c.readVerifiedFile(path)
-	if !ok || f.ID != id {
-		return false
+	if !ok {
+		return content.ID{}
 	}
+
 	rotten, err := c.ListRotten()
-	return err == nil && rotten.Trusts(f.Identity, now)
+	if err != nil || !rotten.Trusts(f.Identity, now) {
+		return content.ID{}
+	}
+	return f.ID
 }
 
 // CanRecordUnread reports whether a share can get a file without its outboard, because the catalog has that, or it needs none.

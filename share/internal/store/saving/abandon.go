@@ -4,9 +4,12 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path"
 	"strings"
 
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/names"
 )
 
 // Abandon removes the partial files and directories of an interrupted download. name is the path in root where
@@ -42,6 +45,47 @@ func removePartsInside(parent *os.Root, name string) error {
 		}
 	}
 	return err
+}
+
+// removeNeedlessParts deletes what interrupted downloads have left in a directory that is complete now. It spares the large parts of
+// files that this download does not want and no earlier one has had, because another command may resume them.
+// After an error, the next update tries again.
+func (t *Tree) removeNeedlessParts() {
+	if len(t.include) == 0 {
+		removePart(t.parent, tempName(t.parent, t.base))
+	}
+
+	parts := t.evidence.earlier.scan.parts
+	if len(parts) == 0 {
+		return
+	}
+	root, err := t.parent.OpenRoot(t.base)
+	if err != nil {
+		return
+	}
+	defer root.Close()
+
+	for _, part := range parts {
+		if info, err := root.Lstat(part); err == nil && t.isNeedlessPart(part, info) {
+			removePart(root, part)
+		}
+	}
+}
+
+func (t *Tree) isNeedlessPart(part string, info fs.FileInfo) bool {
+	dir, name := path.Split(part)
+	target := names.Path(names.NFC(dir + strings.TrimSuffix(strings.TrimPrefix(name, disk.PartialPrefix), disk.PartialSuffix)))
+	isOurs := t.Update.saved.HasFileAt(target) || t.Update.offered.HasFileAt(target)
+	isSmall := 0 < info.Size() && info.Size() <= content.GroupSize // its name may have been shortened; an empty file may be a probe
+
+	return info.Mode().IsRegular() && (isSmall || (isOurs && t.include.matchPath(target, false)))
+}
+
+// removePartsAt removes the parts in a directory that gives way. After an error, the entry that needs its place fails.
+func (u *Update) removePartsAt(local string) {
+	if info, err := u.root.Lstat(local); err == nil && info.IsDir() {
+		removePartsInside(u.root, local)
+	}
 }
 
 // mustStay reports whether an entry of dir looks like a part or has parts, but is not what a download has left.

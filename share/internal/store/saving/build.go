@@ -27,7 +27,14 @@ func (t *Tree) Save(ctx context.Context, parent *os.Root, base, target string) e
 	if s := t.job.Seeding; s != nil {
 		s.Folder = target
 	}
-	return t.run(ctx)
+	if err := t.run(ctx); err != nil {
+		return err
+	}
+
+	if t.inPlace && t.Problems.Count == 0 {
+		t.removeNeedlessParts()
+	}
+	return nil
 }
 
 func (t *Tree) run(ctx context.Context) error {
@@ -43,8 +50,7 @@ func (t *Tree) run(ctx context.Context) error {
 	}
 	t.inPlace = true
 	if t.IsUntouched() {
-		_, err := t.Review(ctx)
-		return err
+		return t.Review(ctx)
 	}
 
 	isNew := err != nil
@@ -60,17 +66,10 @@ func (t *Tree) run(ctx context.Context) error {
 	if err := t.planLinks(); err != nil {
 		return err
 	}
-	t.plan, err = t.Review(ctx)
-	if err != nil {
+	if err := t.Review(ctx); err != nil {
 		return err
 	}
-	if err := t.followModes(ctx); err != nil { // first, so that no new file is open to more users than its original
-		return err
-	}
-	if err := t.applyPlanToLinks(); err != nil {
-		return err
-	}
-	if err := t.removeDisplaced(); err != nil {
+	if err := t.prepareExistingEntries(ctx); err != nil {
 		return err
 	}
 	if err := t.saveFilesIntoDir(ctx, root); err != nil {
@@ -83,8 +82,24 @@ func (t *Tree) run(ctx context.Context) error {
 			return Explain(t.Target, err)
 		}
 	}
-	t.aside.markChanged(t.disk)
+	t.Update.aside.markChanged(t.disk)
 	return Explain(t.Target, t.disk.Sync())
+}
+
+// prepareExistingEntries carries out the steps of the update that come before the first new file.
+func (t *Tree) prepareExistingEntries(ctx context.Context) error {
+	u := t.Update
+	if err := u.followAttrs(ctx, t.system.HasModes(), t.evidence.renewIdentity); err != nil {
+		return err
+	}
+	if u.hasChangedModes || len(u.displaced) > 0 {
+		t.written++
+	}
+
+	if err := t.applyUpdateToLinks(); err != nil {
+		return err
+	}
+	return u.removeDisplaced()
 }
 
 // buildUnderTempName creates the directory under a temporary name beside the target, and renames it when it is
@@ -147,6 +162,10 @@ func (t *Tree) fillAndRenameTempDir(ctx context.Context, temp string, lock *os.F
 		}
 		return errors.Join(t.noneSavedError(), t.parent.RemoveAll(temp))
 	}
+	if t.isResumed() && t.Problems.Count == 0 {
+		removePartsInside(t.parent, temp) // those of earlier versions; after an error, the next update deletes them
+	}
+
 	t.job.Meter.Phase(report.PhaseWriting)
 	mode, err := disk.NewDirMode(t.parent, ".", t.Attrs.DirMode(t.sub))
 	if err != nil {
@@ -175,6 +194,9 @@ func (t *Tree) fillAndRenameTempDir(ctx context.Context, temp string, lock *os.F
 	}
 	return disk.SyncRoot(t.parent, ".")
 }
+
+// isResumed reports whether t continues a new directory that an interrupted download has begun. t may be nil.
+func (t *Tree) isResumed() bool { return t != nil && !t.inPlace && !t.fresh && t.store == nil }
 
 // hasData reports whether any file in root has data, or may have data that can't be read.
 func hasData(root *os.Root) (some bool) {

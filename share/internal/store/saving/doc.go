@@ -6,8 +6,9 @@
 // It does not resolve names, choose sources or share the result: the caller does, and passes its functions in
 // a [Job]. Begin with job.go, file.go and partial.go. build.go and fill.go do the same for directories,
 // and sealed.go decrypts files that other peers store without being able to read them. seeding.go and
-// oldversion.go take data from other files on this machine. In a directory that exists already,
-// existing.go compares the files, verdict.go decides what may change, and replace.go keeps the replaced files.
-// unchanged.go leaves out the files whose proofs (proofs.go) a scan (scan.go) has confirmed, with the notes in earlier.go.
-// kinds.go and modes.go follow the publisher's other changes. links.go makes symbolic links, after all files.
+// oldversion.go take data from other files on this machine.
+//
+// If the target exists already, an [Update] carries out what package copies decides for each path. single.go compares a single
+// file, and existing.go a directory, with kinds.go and existinglinks.go for entries of another kind. unchanged.go leaves out the files
+// whose proofs (proofs.go) a scan (scan.go) has confirmed, with the notes in earlier.go. links.go makes symbolic links, after all files.
 package saving

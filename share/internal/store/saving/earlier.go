@@ -121,7 +121,7 @@ func (e *Earlier) IsUntouchedCopyOf(list, attrs content.ID) bool {
 		return false
 	}
 	e.scanning.Wait()
-	return e.scan.allHold() && !e.scan.hasPartials.Load()
+	return e.scan.allHold() && len(e.scan.parts) == 0
 }
 
 // writeNote replaces a file in the directory notes.

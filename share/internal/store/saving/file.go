@@ -34,8 +34,7 @@ type File struct {
 	Meter   *report.Meter
 	Given   bool          // the name was chosen by the publisher and not by the user
 	Replace bool          // an existing file with other content may be replaced
-	Private bool          // only the owner may read a new file that is not in a directory
-	Attrs   disk.Attrs    // time and mode of a new file; they take precedence over Private
+	Attrs   disk.Attrs    // time and mode of a new file
 	Room    SpaceLimit    // additional limit on the disk space; nil: none
 	Sealed  *SealedSource // the encrypted file to download and decrypt; nil: the file is downloaded as it is, or read from Job.Plain
 
@@ -45,19 +44,15 @@ type File struct {
 	// CheckReplace, if set, is called just before a single file is replaced, and prevents that with an error.
 	CheckReplace func() error
 
-	// KeepReplaced sets aside the file that is replaced. It needs CheckReplace.
-	KeepReplaced bool
+	Update   *Update // decides on an existing target; set by Compare; nil: Replace alone decides
+	IsUnread bool    // after Run: the existing file was not read, because it is unchanged since it was verified
+	Already  bool    // after Run: the file already existed
 
-	// IsVerified, if set, reports whether an existing file with this identity need not be read.
-	IsVerified func(disk.Identity) bool
-
-	IsUnread   bool   // after Run: IsVerified has returned true
-	Already    bool   // after Run: the file already existed
-	SetAsideIn string // after Run: path in Root of the directory with the replaced file; empty: none was kept
-
-	tree      *Tree  // the directory to which the file belongs; nil: none
-	justRead  bool   // the file was just read from the disk, so its cached data is valid
-	duplicate string // path in Root of a file with the same content; empty: none is known
+	compared  *step    // set by Compare
+	equal     existing // the target of a single file, if Compare has found the wanted content there
+	tree      *Tree    // the directory to which the file belongs; nil: none
+	justRead  bool     // the file was just read from the disk, so its cached data is valid
+	duplicate string   // path in Root of a file with the same content; empty: none is known
 
 	identity disk.Identity
 	outboard *content.Outboard // nil if the file has only one chunk group
@@ -68,6 +63,10 @@ type File struct {
 func (s *File) Run(ctx context.Context) error { return Explain(s.Name, s.saveFile(ctx)) }
 
 func (s *File) saveFile(ctx context.Context) error {
+	if isAdopted, err := s.adoptComparedTarget(ctx); isAdopted || err != nil {
+		return err
+	}
+
 	for {
 		if same, err := s.adoptOrCheckTarget(ctx); same || err != nil {
 			return err
@@ -97,10 +96,7 @@ func (s *File) adoptOrCheckTarget(ctx context.Context) (same bool, err error) {
 	}
 
 	sizeFits := s.Size < 0 || s.Size == info.Size()
-	if info.Mode().IsRegular() && sizeFits && !s.tree.needsOwnCopy(s.Name) {
-		if s.adoptTargetIfVerified() {
-			return true, nil
-		}
+	if info.Mode().IsRegular() && sizeFits && !s.Update.needsWriting(s.Name, info) {
 		if same, err := s.adoptTargetIfEqual(ctx); same || err != nil {
 			return same, err
 		}
@@ -119,7 +115,7 @@ func (s *File) adoptOrCheckTarget(ctx context.Context) (same bool, err error) {
 
 // statTarget returns the file or link that is where a file must be saved. For anything else it returns ErrInTheWay.
 func statTarget(root *os.Root, name string) (fs.FileInfo, error) {
-	info, err := root.Lstat(name)
+	info, err := disk.LstatIn(root, name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && !(errors.Is(err, syscall.ENOTDIR) && isBelowFile(root, name)): // Windows has one error for both
 		return nil, err
@@ -143,22 +139,6 @@ func isBelowFile(root *os.Root, name string) bool {
 	return false
 }
 
-func (s *File) adoptTargetIfVerified() bool {
-	if s.IsVerified == nil {
-		return false
-	}
-	info, err := disk.LstatIn(s.Root, s.Name)
-	if err != nil || !s.IsVerified(disk.IdentityOf(info)) {
-		return false
-	}
-
-	s.IsUnread = true
-	s.Already = true
-	s.Size = info.Size()
-	s.identity = disk.IdentityOf(info)
-	return true
-}
-
 func (s *File) adoptTargetIfEqual(ctx context.Context) (bool, error) {
 	f, info, err := disk.OpenShared(func(flag int) (*os.File, error) { return s.Root.OpenFile(s.Name, flag, 0) })
 	if errors.Is(err, fs.ErrPermission) && s.Replace {
@@ -168,6 +148,13 @@ func (s *File) adoptTargetIfEqual(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	defer f.Close()
+
+	if s.tree.isResumed() {
+		info, err = s.renewAttrsInNewDir(f, info)
+		if err != nil {
+			return false, err
+		}
+	}
 
 	if !s.justRead {
 		disk.DropFromCache(f)
@@ -264,53 +251,27 @@ func (s *File) configurePartial(ctx context.Context, p *partialFile) {
 	p.foreign = s.Job.Foreign
 	p.isUnseeded = s.Job.IsUnseeded
 
-	switch {
-	case s.tree != nil:
+	if s.tree != nil || s.Attrs != (disk.Attrs{}) {
 		p.mode = s.Attrs.FileMode(s.Executable)
-	case s.Attrs.Path != "":
-		p.mode = s.Attrs.FileMode(s.Attrs.Mode&0o100 != 0)
-	case s.Private:
-		p.mode = s.Attrs.FileMode(s.Executable) & 0o700
-	case s.Executable:
-		p.mode = s.Attrs.FileMode(true)
 	}
 
-	if s.tree != nil {
-		if s.tree.inPlace {
-			p.guardReplace = func(rename func() error) error { return s.tree.replaceKeepingOld(ctx, s.Name, s.ID, rename) }
-		} else {
-			p.tree = s.tree.disk
-			p.reading = &s.tree.reading
-		}
+	if s.tree != nil && !s.tree.inPlace {
+		p.tree = s.tree.disk
+		p.reading = &s.tree.reading
 	}
-	if s.CheckReplace != nil {
-		p.guardReplace = s.replaceIfAllowed
+	if s.Update != nil {
+		p.decidedMode = s.Update.findStep(s.Name).Mode
+		p.guardReplace = func(rename func() error) error { return s.replaceIfAllowed(ctx, rename) }
 	}
 }
 
-func (s *File) replaceIfAllowed(rename func() error) error {
-	if err := s.CheckReplace(); err != nil {
-		return err
+func (s *File) replaceIfAllowed(ctx context.Context, rename func() error) error {
+	if s.CheckReplace != nil {
+		if err := s.CheckReplace(); err != nil {
+			return err
+		}
 	}
-	if !s.KeepReplaced || !s.Replace {
-		return rename()
-	}
-
-	info, err := s.Root.Lstat(s.Name)
-	if errors.Is(err, fs.ErrNotExist) {
-		return rename()
-	}
-	if err != nil {
-		return err
-	}
-
-	var aside setAsideFiles
-	err = aside.replaceFile(s.Root, s.Name, info, rename)
-	s.SetAsideIn = aside.dir
-	if err != nil {
-		return err
-	}
-	return aside.syncNames(s.Root)
+	return s.Update.replace(ctx, s.Name, s.ID, rename)
 }
 
 // copyFromSeed copies a small file (one chunk group) from a seed directory (see Seeds) to p.

@@ -65,7 +65,7 @@ func (t *Tree) saveFilesIntoDir(ctx context.Context, root *os.Root) error {
 }
 
 // isRecording reports whether the catalog gets the saved files. A directory with edits is not re-shared.
-func (t *Tree) isRecording() bool { return t.job.Catalog != nil && len(t.plan.Edited) == 0 }
+func (t *Tree) isRecording() bool { return t.job.Catalog != nil && !t.Update.hasEdits() }
 
 func (t *Tree) saveFilesAndLinks(ctx context.Context, root *os.Root) error {
 	if err := newFiller(t, root, false).run(ctx); err != nil {
@@ -101,7 +101,7 @@ func (t *Tree) recordSavedFile(ctx context.Context, local string, f catalog.Hash
 		t.disk.MarkChanged(path.Dir(local))
 	}
 
-	t.proveFile(local, f.Record, existed)
+	t.proveFile(local, f.Record)
 
 	t.mu.Lock()
 	if !existed {
@@ -253,7 +253,7 @@ func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) er
 			f.tree.evidence.add(newProof(local, proofOfDir, content.ID{}, disk.Identity{}))
 			return nil
 		}
-		if f.tree.plan.isEdited(local) {
+		if f.tree.Update.isEdited(local) {
 			if !f.secondPass {
 				f.tree.job.Meter.Held(e.Size)
 			}
@@ -267,7 +267,6 @@ func (f *filler) dispatchEntries(ctx context.Context, checks *errgroup.Group) er
 		if h, ok := f.tree.findVerifiedFile(e, local); ok {
 			return f.finishExistingFile(ctx, file, h)
 		}
-		f.tree.keepOwnExecutable(file)
 		if err := f.made.makeAll(path.Dir(local), modes(e.Path, local)); err != nil {
 			return f.adoptOrSkipFile(ctx, file, err)
 		}
@@ -295,9 +294,6 @@ func (t *Tree) openAttrs() listing.AttrsFinder {
 
 // finishExistingFile records a file that had the wanted content already.
 func (f *filler) finishExistingFile(ctx context.Context, file *fetch.SmallFile, h catalog.HashedFile) error {
-	if f.tree.evidence.hasPartials() {
-		removeAbandonedPartial(f.root, file.Local)
-	}
 	f.tree.job.Meter.Held(h.Record.Identity.Size)
 	return f.finishFile(ctx, file, h, true)
 }
@@ -305,9 +301,10 @@ func (f *filler) finishExistingFile(ctx context.Context, file *fetch.SmallFile, 
 // adoptOrSkipFile handles a file whose directory can't be made. If a link of the user is in its place, the file may be behind it.
 func (f *filler) adoptOrSkipFile(ctx context.Context, file *fetch.SmallFile, why error) error {
 	s := f.tree.newFile(f.root, file.Entry, file.Local)
+	s.Attrs = file.Attrs
 	s.justRead = true
 	if isThere, _ := s.adoptOrCheckTarget(ctx); !isThere {
-		return f.tree.skipFileOrFail(file.Entry, why)
+		return f.skipFileOrFail(file, why)
 	}
 
 	f.tree.job.Meter.Held(s.Size)
@@ -328,7 +325,7 @@ func (f *filler) startSavingIndividually(ctx context.Context, file *fetch.SmallF
 		if err := s.Run(ctx); errors.Is(err, report.ErrCorrupt) && !ConcernsOneFile(err) {
 			return fmt.Errorf("%s: %w", names.Escape(string(file.Entry.Path)), err)
 		} else if err != nil {
-			return t.skipFileOrFail(file.Entry, err)
+			return f.skipFileOrFail(file, err)
 		}
 		if s.Already {
 			t.job.Meter.Held(s.Size)
@@ -355,7 +352,7 @@ func (f *filler) copyOrRequestFiles(ctx context.Context, files []*fetch.SmallFil
 		there, err := f.recordIfComplete(ctx, file)
 		switch {
 		case err != nil:
-			err = f.tree.skipFileOrFail(file.Entry, err)
+			err = f.skipFileOrFail(file, err)
 		case there:
 		case file.Entry.Size == 0:
 			err = f.saveEmptyFile(ctx, &dir, file)
@@ -388,6 +385,7 @@ func (f *filler) recordIfComplete(ctx context.Context, file *fetch.SmallFile) (c
 		return false, nil
 	}
 	s := f.tree.newFile(f.root, file.Entry, file.Local)
+	s.Attrs = file.Attrs
 	s.justRead = f.tree.inPlace // in this case, Tree.Compare has just read the file
 	same, err := s.adoptOrCheckTarget(ctx)
 	if err != nil || !same {
@@ -461,10 +459,10 @@ func (f *filler) saveSmallFile(ctx context.Context, worker int, file *fetch.Smal
 func (f *filler) saveSmallFileInDir(ctx context.Context, dir *disk.OpenDir, file *fetch.SmallFile, data []byte) error {
 	in, base, err := dir.Enter(f.root, file.Local)
 	if err != nil {
-		return f.tree.skipFileOrFail(file.Entry, err)
+		return f.skipFileOrFail(file, err)
 	}
 	if f.tree.inPlace {
-		return f.stageInExistingDir(ctx, file, data, f.tree.mayReplace(file.Local))
+		return f.stageInExistingDir(ctx, file, data, f.tree.Update.mayReplace(file.Local))
 	}
 
 	identity, isWritten := dir.TryWriteNew(in, base, data, file.Attrs.FileMode(file.Entry.Executable), file.Attrs, f.tree.disk)
@@ -485,7 +483,7 @@ func (f *filler) recordSmallFileResult(ctx context.Context, file *fetch.SmallFil
 		return nil
 	}
 	if err != nil {
-		return f.tree.skipFileOrFail(file.Entry, err)
+		return f.skipFileOrFail(file, err)
 	}
 	return f.finishFile(ctx, file, catalog.HashedFile{Record: catalog.FileRecord{ID: file.Entry.ID, Identity: identity}}, false)
 }

@@ -5,12 +5,13 @@ import (
 	"context"
 	"path"
 
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/store/copies"
 	"github.com/p2pshare/p2pshare/share/internal/store/symlinks"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
-// A file gives way to a directory, and a directory to a file, if earlier downloads have saved all of it. The user's own
-// things stay, even on request. The old files have no successor, so they are set aside.
+// A file gives way to a directory, and a directory to a file, if copies.Decide removes all of it.
 
 // blockedEntry is a wanted entry whose place has something of another kind.
 type blockedEntry struct {
@@ -19,91 +20,74 @@ type blockedEntry struct {
 	why   error // an ErrInTheWay; nil for a directory that may be blocked
 }
 
-// compareKinds adds the blocked entries to c.
-func (t *Tree) compareKinds(ctx context.Context, c *Comparison, blocked []blockedEntry, earlier earlierVersions) {
-	t.displaced = map[string][]oldFile{}
-	stays := map[string]bool{"": true}
-	for _, e := range blocked {
-		at := t.findOtherKind(e)
-		if _, isKnown := t.displaced[at]; !isKnown && !stays[at] {
-			old, givesWay := t.listOldFiles(ctx, at, earlier, false)
-			givesWay = givesWay && (len(old) > 0 || t.wasListedAsDir(at))
-			stays[at] = !givesWay
-			if givesWay {
-				t.displaced[at] = old
-				c.addOldFiles(old)
-				c.HasDisplaced = c.HasDisplaced || len(old) > 0
-			}
+// compareKinds adds the blocked entries.
+func (c *comparer) compareKinds(ctx context.Context) {
+	givesWay := map[string]bool{"": false}
+	for _, e := range c.blocked {
+		at, wanted := c.findOtherKind(e)
+		if _, isKnown := givesWay[at]; !isKnown {
+			givesWay[at] = c.displace(ctx, at, wanted)
 		}
 
-		if stays[at] {
-			c.Obstacle = cmp.Or(c.Obstacle, e.why)
-		} else {
+		if givesWay[at] {
 			c.Missing = append(c.Missing, e.local)
+		} else {
+			c.Obstacle = cmp.Or(c.Obstacle, e.why)
 		}
 	}
 }
 
+// displace adds the files that give way to the wanted kind at a path. It reports whether the path becomes free.
+func (c *comparer) displace(ctx context.Context, at string, wanted copies.Kind) bool {
+	old, givesWay := c.listOldFiles(ctx, at, wanted)
+	isSavedDir := c.update.saved.Has(copies.NewKey(names.Path(at), content.ID{})) // any other empty one is the user's
+	if !givesWay || (len(old) == 0 && !isSavedDir) {
+		return false
+	}
+
+	c.addOldFiles(old)
+	c.update.displaced[at] = old
+	return true
+}
+
 // findOtherKind returns the file that is where e needs a directory, or the directory that is where it needs a file, or "".
-func (t *Tree) findOtherKind(e blockedEntry) (at string) {
-	for end, c := range e.local + "/" {
-		if c != '/' {
+func (c *comparer) findOtherKind(e blockedEntry) (at string, wanted copies.Kind) {
+	for end, char := range e.local + "/" {
+		if char != '/' {
 			continue
 		}
 
 		at = e.local[:end]
-		info, err := t.root.Lstat(at)
+		info, err := c.update.root.Lstat(at)
 		needsDir := at != e.local || e.kind == names.KindDir
 		switch {
 		case err == nil && info.IsDir() && needsDir:
 		case err == nil && info.IsDir():
-			return at
+			return at, copies.KindFile
 		case err == nil && info.Mode().IsRegular() && needsDir:
-			return at
+			return at, copies.KindDir
 		default:
-			return ""
+			return "", copies.KindNone
 		}
 	}
-	return ""
-}
-
-// wasListedAsDir reports whether the last download had a directory at local. Any other empty one is the user's.
-func (t *Tree) wasListedAsDir(local string) bool {
-	was := t.evidence.earlier.Listing
-	if was == nil {
-		return false
-	}
-	isListed, err := was.HasDir(names.Path(local))
-	return isListed && err == nil
-}
-
-// isDisplaced reports whether the file at local gives way to another kind.
-func (t *Tree) isDisplaced(local string) bool {
-	for at := local; len(t.displaced) > 0 && at != "."; at = path.Dir(at) {
-		if _, ok := t.displaced[at]; ok {
-			return true
-		}
-	}
-	return false
+	return "", copies.KindNone
 }
 
 // removeDisplaced clears the places of other kinds. If one stays, saving the entries that need it fails.
-func (t *Tree) removeDisplaced() error {
-	for at, old := range t.displaced {
-		for _, file := range old {
-			if !t.plan.mayReplace(file.local) {
+func (u *Update) removeDisplaced() error {
+	for at, old := range u.displaced {
+		for _, s := range old {
+			if !u.findStep(s.local).Removes() {
 				continue
 			}
-
-			file.hasSuccessor = false
-			err := Explain(file.local, t.removeOldFile(file))
-			if err != nil && !ConcernsOneFile(err) {
+			if err := Explain(s.local, u.remove(s.local)); err != nil && !ConcernsOneFile(err) {
 				return err
 			}
 		}
-		symlinks.RemoveEmptyDirs(t.root, at)
-		t.disk.MarkChanged(path.Dir(at))
-		t.written++
+
+		u.removePartsAt(at)
+		symlinks.RemoveEmptyDirs(u.root, at)
+		u.disk.MarkChanged(path.Dir(at))
 	}
 	return nil
 }

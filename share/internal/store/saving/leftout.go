@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 	"syscall"
 
 	"github.com/p2pshare/p2pshare/node/errno"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -102,6 +104,19 @@ func (t *Tree) skipFileOrFail(e names.Entry, err error) (fatal error) {
 		t.Problems.Add(report.Problem{Path: names.Escape(string(e.Path)), Why: why, Key: report.ProblemKeyOf(err)})
 	}
 	t.job.Meter.Held(e.Size)
+	return nil
+}
+
+// skipFileOrFail is like that of Tree. In a new directory, it removes what an interrupted download has saved of another version, which
+// would later count as an edit.
+func (f *filler) skipFileOrFail(file *fetch.SmallFile, why error) (fatal error) {
+	if err := f.tree.skipFileOrFail(file.Entry, why); err != nil || !f.tree.isResumed() {
+		return err
+	}
+
+	if f.root.Remove(file.Local) == nil { // usually there is no such file
+		f.tree.disk.MarkChanged(path.Dir(file.Local))
+	}
 	return nil
 }
 

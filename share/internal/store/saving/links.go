@@ -3,10 +3,8 @@ package saving
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"path"
 	"slices"
-	"syscall"
 
 	"github.com/p2pshare/p2pshare/share/internal/store/symlinks"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
@@ -30,8 +28,8 @@ type treeLinks struct {
 	aliases map[string][]string // the listed paths that lead to a file, by its real path
 	saved   map[string]bool     // guarded by Tree.mu: the keys of aliases that have their content
 
-	inTheWay map[string]bool      // links of an earlier version where a directory is wanted
-	old      map[string][]oldFile // by the path of a link: the files that give way to it
+	inTheWay map[string]bool    // links of an earlier version where a directory is wanted
+	old      map[string][]*step // by the path of a link: the files that give way to it
 }
 
 // listClaimedLinks returns the links that the attributes have in the wanted part.
@@ -42,6 +40,7 @@ func (t *Tree) listClaimedLinks() []symlinks.Link {
 // planLinks decides which links an empty directory would get. Call it after setRootAndOpenSync.
 func (t *Tree) planLinks() error {
 	links := &t.links
+	links.inTheWay = map[string]bool{}
 	links.claimed = t.listClaimedLinks()
 	if len(links.claimed) == 0 {
 		return nil
@@ -113,7 +112,7 @@ func (t *Tree) makeLinks(ctx context.Context) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if t.plan.isEdited(l.Path) {
+		if t.Update.isEdited(l.Path) {
 			continue
 		}
 
@@ -151,10 +150,13 @@ func (t *Tree) makeLink(l *symlinks.Accepted) error {
 	if isLink {
 		return t.replaceLink(l)
 	}
-	for _, file := range t.links.old[l.Path] {
-		if err := t.removeOldFile(file); err != nil {
+	for _, old := range t.links.old[l.Path] {
+		if err := t.Update.remove(old.local); err != nil {
 			return err
 		}
+	}
+	if t.inPlace {
+		t.Update.removePartsAt(l.Path)
 	}
 	return symlinks.Make(t.root, l)
 }
@@ -164,44 +166,12 @@ func (t *Tree) replaceLink(l *symlinks.Accepted) error {
 	switch {
 	case err != nil:
 		return err
-	case !t.plan.mayReplace(l.Path):
+	case !t.Update.mayReplace(l.Path):
 		return InTheWay(names.Escape(l.Path) + " is a symbolic link to another place")
-	case t.plan.mayLose(l.Path, info):
+	case t.Update.mayLose(l.Path, info):
 		return symlinks.Replace(t.root, l)
 	}
-	return t.aside.replaceFile(t.root, l.Path, info, func() error { return symlinks.Make(t.root, l) })
-}
-
-// removeOldFile deletes a file or link that gives way, or sets it aside unless its loss is allowed.
-func (t *Tree) removeOldFile(file oldFile) (err error) {
-	defer func() {
-		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) { // another download may have been faster
-			if _, statErr := disk.LstatIn(t.root, file.local); statErr != nil {
-				err = nil
-			}
-		}
-	}()
-
-	info, err := disk.LstatIn(t.root, file.local)
-	if err != nil {
-		return err
-	}
-	if info.IsDir() {
-		return errDirInTheWay(file.local)
-	}
-
-	t.disk.MarkChanged(path.Dir(file.local))
-	remove := func() error {
-		if err := disk.Remove(t.root, file.local); !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		return nil
-	}
-	isSpare := file.isCopy && file.identity == disk.IdentityOf(info)
-	if isSpare || (file.hasSuccessor && t.plan.mayLose(file.local, info)) {
-		return remove()
-	}
-	return t.aside.replaceFile(t.root, file.local, info, remove)
+	return t.Update.aside.replaceFile(t.root, l.Path, info, func() error { return symlinks.Make(t.root, l) })
 }
 
 // countCopies returns how many refused links have something of the publisher in their place, and not only a link or edits.
@@ -210,7 +180,7 @@ func (t *Tree) countCopies() (count int) {
 	isCopy := func(e names.Entry) bool {
 		local := string(e.Path)
 		_, err := t.root.Lstat(local)
-		return err == nil && !t.plan.isEdited(local) && finder.FindInPath(local) == ""
+		return err == nil && !t.Update.isEdited(local) && finder.FindInPath(local) == ""
 	}
 
 	for _, at := range t.links.Copies {

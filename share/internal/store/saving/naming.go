@@ -21,7 +21,6 @@ type nameQueue struct {
 	seeding *fetch.Seeding
 	renamed func(ctx context.Context, file *fetch.SmallFile, now disk.Identity, err error) error // called for each file after renaming it, with its new identity, or with an error
 
-	modes    modeCache
 	flushing sync.Mutex // held while renaming, to limit the number of open files
 
 	mu      sync.Mutex // guards the fields below
@@ -151,13 +150,13 @@ func discardAll(all []stagedFile) {
 
 // stageInExistingDir writes a partial file to an existing directory. The nameQueue renames it later.
 func (f *filler) stageInExistingDir(ctx context.Context, file *fetch.SmallFile, data []byte, replace bool) error {
-	p, err := stageFile(f.root, file, data, replace, f.tree.job.Foreign, &f.names.modes)
+	p, err := f.tree.stageFile(f.root, file, data, replace)
 	if err != nil {
 		return f.recordSmallFileResult(ctx, file, disk.Identity{}, err)
 	}
 	p.guardReplace = func(rename func() error) error {
 		// The rename comes later, when ctx may have ended. It reads at most one small file.
-		return f.tree.replaceKeepingOld(context.WithoutCancel(ctx), file.Local, file.Entry.ID, rename)
+		return f.tree.Update.replace(context.WithoutCancel(ctx), file.Local, file.Entry.ID, rename)
 	}
 	f.serveSmallFile(file, p.temp)
 	f.tree.job.Meter.Add(int64(len(data)))
@@ -166,8 +165,17 @@ func (f *filler) stageInExistingDir(ctx context.Context, file *fetch.SmallFile, 
 
 // stageFile writes a partial file beside its target in an existing directory. It returns fs.ErrExist if another
 // download is using the partial file, or if the target exists and must not be replaced.
-func stageFile(root *os.Root, f *fetch.SmallFile, data []byte, replace, foreign bool, modes *modeCache) (*partialFile, error) {
-	p := &partialFile{root: root, name: f.Local, temp: tempName(root, f.Local), mode: f.Attrs.FileMode(f.Entry.Executable), attrs: f.Attrs, modes: modes, foreign: foreign}
+func (t *Tree) stageFile(root *os.Root, f *fetch.SmallFile, data []byte, replace bool) (*partialFile, error) {
+	p := &partialFile{
+		root:        root,
+		name:        f.Local,
+		temp:        tempName(root, f.Local),
+		mode:        f.Attrs.FileMode(f.Entry.Executable),
+		decidedMode: t.Update.findStep(f.Local).Mode,
+		attrs:       f.Attrs,
+		modes:       &t.modes,
+		foreign:     t.job.Foreign,
+	}
 	made := p.mode
 	if !p.targetExists() {
 		p.finalMode = true // the file has its final mode from the start, like any new file
@@ -222,7 +230,7 @@ func (p *partialFile) lockNewFile() error {
 // removeAbandonedPartial removes the small partial file of an interrupted download, if there is one.
 func removeAbandonedPartial(root *os.Root, name string) (removed bool) {
 	left, err := root.Lstat(tempName(root, name))
-	return err == nil && left.Mode().IsRegular() && left.Size() <= content.GroupSize && Abandon(root, name) == nil
+	return err == nil && left.Mode().IsRegular() && left.Size() <= content.GroupSize && removePart(root, tempName(root, name)) == nil
 }
 
 // modeCache caches the modes of new files in the directories of one root.

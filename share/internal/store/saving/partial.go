@@ -50,6 +50,8 @@ type partialFile struct {
 	modes     *modeCache  // cache of the modes that new files get in the directories below root; may be nil
 	room      SpaceLimit  // additional limit on the disk space; nil: none
 
+	decidedMode fs.FileMode // if the file replaces another one: see copies.Decision.Mode
+
 	tree    *disk.TreeSync // syncs all files of a new directory together; nil: the file is synced separately, before the rename
 	reading *openFiles     // open files of a new directory; nil: the file is not in one
 
@@ -70,7 +72,7 @@ type partialFile struct {
 	writingBack sync.WaitGroup     // running calls of disk.StartWriteback
 	local       *localGroups       // finds the content in other files on this machine; nil: do not search
 
-	// guardReplace, if set, must call the function that replaces the target; see Tree.replaceKeepingOld.
+	// guardReplace, if set, must call the function that replaces the target; see Update.replace.
 	guardReplace func(rename func() error) error
 }
 
@@ -366,15 +368,15 @@ func (p *partialFile) setFinalMode(replace bool) error {
 		return nil
 	}
 	var old *disk.FileProperties
-	if replace {
+	if replace && p.tree == nil { // in a new directory, only an interrupted download can have left the old file
 		var err error
 		old, err = disk.ReadProperties(p.root, p.name)
 		if err != nil {
 			return err
 		}
 	}
-	if old != nil && p.mode == 0 {
-		return old.ApplyTo(p.file, 0)
+	if old != nil && (p.decidedMode != 0 || p.mode == 0) {
+		return old.ApplyTo(p.file, p.decidedMode)
 	}
 	ask := disk.NewFileMode
 	if p.modes != nil {

@@ -12,7 +12,7 @@ import (
 	"math/bits"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/store/copies"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -21,11 +21,11 @@ import (
 // identity, so an outdated proof is harmless, and a lost one only costs a reading.
 //
 // The file of proofs has a line with proofsHead as JSON. Then follow the proofs, sorted by the hash of their paths, and a
-// CRC-32 of all that. A proof is a catalog.FileVersion of the local path, a byte for the kind, and a disk.Identity.
+// CRC-32 of all that. A proof is a copies.Key of the local path, a byte for the kind, and a disk.Identity.
 
 const (
 	proofsFormat = 1
-	proofLen     = len(catalog.FileVersion{}) + 1 + disk.IdentityLen
+	proofLen     = len(copies.Key{}) + 1 + disk.IdentityLen
 )
 
 // proofKind is stored, so new values are only appended.
@@ -38,16 +38,16 @@ const (
 )
 
 type proof struct {
-	version  catalog.FileVersion
+	key      copies.Key
 	kind     proofKind
 	identity disk.Identity
 }
 
 func newProof(local string, kind proofKind, id content.ID, identity disk.Identity) proof {
-	return proof{catalog.NewFileVersion(names.Path(local), id), kind, identity}
+	return proof{copies.NewKey(names.Path(local), id), kind, identity}
 }
 
-func (p *proof) pathHash() uint64 { return binary.BigEndian.Uint64(p.version[:]) }
+func (p *proof) pathHash() uint64 { return binary.BigEndian.Uint64(p.key[:]) }
 
 func compareProofs(a, b proof) int { return cmp.Compare(a.pathHash(), b.pathHash()) }
 
@@ -55,7 +55,7 @@ func compareProofs(a, b proof) int { return cmp.Compare(a.pathHash(), b.pathHash
 type proofsHead struct {
 	Format int        `json:"format"`
 	ID     content.ID `json:"id,omitzero"`    // of the kept listing
-	Attrs  content.ID `json:"attrs,omitzero"` // of the kept attributes, whose modes were applied last
+	Attrs  content.ID `json:"attrs,omitzero"` // of the kept attributes
 	Count  int        `json:"count"`
 
 	// IsComplete is true if each entry of that version has a proof. The totals are those of its Tree.
@@ -117,7 +117,7 @@ func (ps *proofs) writeTo(w io.Writer) error {
 		return err
 	}
 	for _, p := range ps.all {
-		line := append(append(out.AvailableBuffer(), p.version[:]...), byte(p.kind))
+		line := append(append(out.AvailableBuffer(), p.key[:]...), byte(p.kind))
 		out.Write(p.identity.Append(line)) // Flush returns the error
 	}
 	if err := out.Flush(); err != nil {
@@ -149,8 +149,8 @@ func readProofs(r io.Reader, size int64) (ps proofs, _ error) {
 		if _, err := io.ReadFull(in, encoded[:]); err != nil {
 			return proofs{}, err
 		}
-		kindAt := len(catalog.FileVersion{})
-		ps.all[i] = proof{catalog.FileVersion(encoded[:]), proofKind(encoded[kindAt]), disk.DecodeIdentity(encoded[kindAt+1:])}
+		kindAt := len(copies.Key{})
+		ps.all[i] = proof{copies.Key(encoded[:]), proofKind(encoded[kindAt]), disk.DecodeIdentity(encoded[kindAt+1:])}
 	}
 
 	var stored [crc32.Size]byte

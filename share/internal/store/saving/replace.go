@@ -8,38 +8,12 @@ import (
 	"path"
 	"slices"
 	"sync"
+	"syscall"
 
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/store/copies"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
-	"github.com/p2pshare/p2pshare/share/names"
 )
-
-// Plan says what a download may do to the files of an existing directory. With the zero value, it only adds files.
-// Before a file is replaced, it is set aside in disk.OldDir, unless it is in Outdated and has not changed since.
-type Plan struct {
-	Outdated     map[string]disk.Identity // files to replace; see Comparison
-	KeepOutdated bool                     // set them aside too
-	Edited       []string                 // sorted local paths of files that stay as they are
-	ReplaceAll   bool                     // replace any file with other content
-	// IsSaved reports whether a download has written the file at a path of the wanted part. If it is nil, no mode is changed.
-	IsSaved func(names.Path) bool
-}
-
-func (p *Plan) mayReplace(local string) bool {
-	_, isOutdated := p.Outdated[local]
-	return isOutdated || p.ReplaceAll
-}
-
-// mayLose reports whether the file at local, which now has this info, need not be set aside before it is replaced.
-func (p *Plan) mayLose(local string, info fs.FileInfo) bool {
-	compared, isOutdated := p.Outdated[local]
-	return isOutdated && !p.KeepOutdated && compared == disk.IdentityOf(info)
-}
-
-func (p *Plan) isEdited(local string) bool {
-	_, found := slices.BinarySearch(p.Edited, local)
-	return found
-}
 
 // setAsideFiles are the replaced files of one download. They get a directory of their own, which never expires.
 type setAsideFiles struct {
@@ -48,32 +22,73 @@ type setAsideFiles struct {
 	locals []string
 }
 
-// SetAside returns the directory with the files that Save has set aside, and their sorted paths. All paths are local ones.
-func (t *Tree) SetAside() (dir string, locals []string) {
-	slices.Sort(t.aside.locals)
-	return t.aside.dir, slices.Compact(t.aside.locals)
+// SetAside returns the directory with the files that were set aside, and their sorted paths. All paths are local ones.
+func (u *Update) SetAside() (dir string, locals []string) {
+	if u == nil {
+		return "", nil
+	}
+	slices.Sort(u.aside.locals)
+	return u.aside.dir, slices.Compact(u.aside.locals)
 }
 
-// replaceKeepingOld calls rename, which moves the content with this ID to local. It first sets aside the file that is there,
-// unless the plan allows its loss.
-func (t *Tree) replaceKeepingOld(ctx context.Context, local string, id content.ID, rename func() error) error {
-	info, err := disk.LstatIn(t.root, local)
-	if errors.Is(err, fs.ErrNotExist) {
-		return disk.RenameNew(t.root, tempName(t.root, local), local)
+// mayLose reports whether the entry at local, which now has this info, need not be set aside.
+func (u *Update) mayLose(local string, info fs.FileInfo) bool {
+	s := u.findStep(local)
+	return s.Action == copies.Replace && s.identity == disk.IdentityOf(info)
+}
+
+// replace calls rename, which moves the content with this ID to local. It first sets aside the file that is there, unless that may
+// be lost.
+func (u *Update) replace(ctx context.Context, local string, id content.ID, rename func() error) error {
+	info, err := disk.LstatIn(u.root, local)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return disk.RenameNew(u.root, tempName(u.root, local), local)
+	case err != nil:
+		return err
+	case info.IsDir():
+		return errDirInTheWay(local)
+	case u.mayLose(local, info) || u.hasReceived(ctx, local, info, id):
+		return rename()
 	}
+
+	if err := u.aside.replaceFile(u.root, local, info, rename); err != nil || u.disk != nil {
+		return err
+	}
+	return u.aside.syncNames(u.root)
+}
+
+// remove deletes a file or link that gives way to another kind, or sets it aside unless it may be lost.
+func (u *Update) remove(local string) (err error) {
+	defer func() {
+		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) { // another download may have been faster
+			if _, statErr := disk.LstatIn(u.root, local); statErr != nil {
+				err = nil
+			}
+		}
+	}()
+
+	info, err := disk.LstatIn(u.root, local)
 	if err != nil {
 		return err
 	}
 	if info.IsDir() {
 		return errDirInTheWay(local)
 	}
-	if t.plan.mayLose(local, info) {
-		return rename()
+
+	if u.disk != nil {
+		u.disk.MarkChanged(path.Dir(local))
 	}
-	if t.hasReceived(ctx, local, id) {
-		return rename()
+	remove := func() error {
+		if err := disk.Remove(u.root, local); !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return nil
 	}
-	return t.aside.replaceFile(t.root, local, info, rename)
+	if u.mayLose(local, info) {
+		return remove()
+	}
+	return u.aside.replaceFile(u.root, local, info, remove)
 }
 
 // replaceFile sets aside the file at local, and calls rename. If that fails, the file is back in its place.
@@ -100,13 +115,13 @@ func (s *setAsideFiles) replaceFile(root *os.Root, local string, info fs.FileInf
 }
 
 // hasReceived reports whether another download has saved the content at local since the comparison.
-func (t *Tree) hasReceived(ctx context.Context, local string, id content.ID) bool {
-	staged, err := t.root.Lstat(tempName(t.root, local))
-	if err != nil {
+func (u *Update) hasReceived(ctx context.Context, local string, now fs.FileInfo, id content.ID) bool {
+	staged, err := u.root.Lstat(tempName(u.root, local))
+	if err != nil || u.findStep(local).identity == disk.IdentityOf(now) {
 		return false
 	}
-	found, _, err := t.identifyFile(ctx, local, func(size int64) bool { return size == staged.Size() })
-	return err == nil && found == id
+	found, err := u.examine(ctx, local, content.ID{}, func(size int64) bool { return size == staged.Size() })
+	return err == nil && found.id == id
 }
 
 func isSameFile(root *os.Root, a, b string) bool {

@@ -43,18 +43,10 @@ func (d *DiskModes) LimitMode(root *os.Root, local string, info fs.FileInfo, own
 	switch {
 	case err == nil:
 		return now&^fs.ModePerm | wanted, nil // not read again, because a chmod of the user would then be taken for this one
-	case errors.Is(err, fs.ErrPermission) && FindReadRights(now&^wanted, info.IsDir()) != 0:
+	case errors.Is(err, fs.ErrPermission) && disk.FindReadRights(now&^wanted, info.IsDir()) != 0:
 		return now, ErrModeStays
 	case disk.RefusesModes(err):
 		return now, nil
 	}
 	return now, err
-}
-
-// FindReadRights returns the bits of a mode that show a file, or the content of a directory, to other users.
-func FindReadRights(mode fs.FileMode, isDir bool) fs.FileMode {
-	if isDir {
-		return mode & 0o055
-	}
-	return mode & 0o044
 }

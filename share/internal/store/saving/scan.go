@@ -23,11 +23,11 @@ type scan struct {
 	rotten catalog.Rotten
 	slots  chan struct{} // a token for each further goroutine
 
-	holds       []atomic.Bool // for each proof
-	hasPartials atomic.Bool   // an interrupted download has left files
+	holds []atomic.Bool // for each proof
 
-	mu    sync.Mutex
-	found [][]scanned // guarded by mu: all but the readable directories, and what programs add to any directory
+	mu    sync.Mutex  // guards the fields below
+	found [][]scanned // all but the readable directories, and what programs add to any directory
+	parts []string    // the local paths of what interrupted downloads have left
 }
 
 type scanned struct {
@@ -93,7 +93,7 @@ func (s *scan) scanEntries(ctx context.Context, dir scannedDir, entries []string
 			return
 		}
 		if disk.HasPartialName(name) {
-			s.hasPartials.CompareAndSwap(false, name != disk.OldDir)
+			s.addPart(dir, name)
 			continue
 		}
 		info, err := disk.LstatIn(dir.Root, name)
@@ -162,10 +162,20 @@ func (s *scan) addFound(some []scanned) {
 	s.found = append(s.found, some)
 }
 
+func (s *scan) addPart(dir scannedDir, name string) {
+	if mustStay(dir.Root, name) {
+		return
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.parts = append(s.parts, dir.prefix+name)
+}
+
 // findHolding returns the index of a proof with the path, content and kind of wanted that still holds, or -1.
 func (s *scan) findHolding(wanted proof) int {
 	i := s.proofs.find(wanted)
-	if i < 0 || !s.holds[i].Load() || s.proofs.all[i].version != wanted.version || s.proofs.all[i].kind != wanted.kind {
+	if i < 0 || !s.holds[i].Load() || s.proofs.all[i].key != wanted.key || s.proofs.all[i].kind != wanted.kind {
 		return -1
 	}
 	return i

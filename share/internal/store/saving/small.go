@@ -84,7 +84,7 @@ func (m *dirMaker) makeAll(dir string, mode func(dir string) fs.FileMode) error 
 		err := m.root.Mkdir(filepath.FromSlash(dir[:end]), mode(dir[:end]))
 		isNew = isNew || err == nil
 		if errors.Is(err, fs.ErrExist) {
-			err = checkIsDir(m.root, dir[:end])
+			err = m.adoptDir(dir[:end], mode(dir[:end]))
 		}
 		if err != nil {
 			return disk.NoSpace(err)
@@ -95,6 +95,14 @@ func (m *dirMaker) makeAll(dir string, mode func(dir string) fs.FileMode) error 
 	}
 	m.last = dir
 	return nil
+}
+
+// adoptDir checks a directory that exists already.
+func (m *dirMaker) adoptDir(dir string, mode fs.FileMode) error {
+	if err := checkIsDir(m.root, dir); err != nil || !m.tree.isResumed() {
+		return err
+	}
+	return renewModeInNewDir(m.root, dir, mode)
 }
 
 // checkIsDir returns an error unless dir is a directory. A link is none, because a file behind it may also have another path.

@@ -30,8 +30,9 @@ type Tree struct {
 	IsOwnerOnly bool          // there are attributes, but they could not be had; set before Save
 	Created     int           // number of files and directories that a new copy has
 	SkipBad     bool          // FillStore reports files that can't be saved in Problems, and saves the others
-	// Review is called by Save before it writes into an existing directory. An error ends Save. Set it before Save.
-	Review func(context.Context) (Plan, error)
+	// Review is called by Save before it writes into an existing directory, and must call Compare. An error ends Save. Set it before Save.
+	Review func(context.Context) error
+	Update *Update // set by Compare; nil in a new directory
 	// Revised is set by Review if the catalog has a share of the directory. It has the entries that need new records even if they are
 	// unchanged. Save then records only those and the files that it has read or written, unless they are too many; see IsRevision.
 	Revised map[names.Path]bool
@@ -56,8 +57,7 @@ type Tree struct {
 	disk       *disk.TreeSync
 	reading    openFiles
 	inPlace    bool // files are written directly to the target; see openOrCreateTargetDir
-	plan       Plan // the result of Review
-	aside      setAsideFiles
+	modes      modeCache
 	fresh      bool // the directory is still empty
 	duplicates duplicateFinder
 	links      treeLinks
@@ -66,13 +66,7 @@ type Tree struct {
 	wrongTimes atomic.Int64 // number of files whose modification time could not be set
 	renamed    int64        // number of entries whose names this disk does not support
 
-	// For an existing directory.
-	evidence       evidence
-	localNames     map[names.Path]string // see recordLocalName
-	displaced      map[string][]oldFile  // by the path that gets another kind: the files that give way
-	ownCopies      map[string]bool       // see planOwnCopy
-	diskModes      DiskModes
-	hasModeProblem bool
+	evidence evidence
 
 	mu      sync.Mutex           // guards written and batch
 	written int64                // number of files that did not exist before
@@ -304,8 +298,8 @@ func (t *Tree) addDirToExistsError(err error) error {
 func (t *Tree) newFile(root *os.Root, e names.Entry, local string) *File {
 	return &File{
 		Job: t.job, Root: root, Name: local, ID: e.ID, Size: e.Size,
-		tree: t, Executable: e.Executable, Meter: t.job.Meter.Part(), Replace: t.mayReplace(local) || !t.inPlace,
-		Path: e.Path, Hint: -1,
+		tree: t, Executable: e.Executable, Meter: t.job.Meter.Part(), Replace: t.Update.mayReplace(local) || !t.inPlace,
+		Path: e.Path, Hint: -1, Update: t.Update,
 	}
 }
 

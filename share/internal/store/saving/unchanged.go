@@ -1,6 +1,7 @@
 package saving
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -63,26 +64,21 @@ func (ev *evidence) useEarlier(earlier *Earlier) {
 	earlier.scanning.Wait()
 	ev.earlier = earlier
 	ev.isUsed = make([]bool, len(earlier.proofs.all))
-	ev.visitsAll = ev.hasPartials()
 	ev.read = map[uint64]disk.Identity{}
 	ev.outboards = map[content.ID]*content.Outboard{}
 }
 
-func (ev *evidence) hasPartials() bool {
-	return ev.earlier != nil && ev.earlier.scan.hasPartials.Load()
-}
-
-// compareUntouched is Compare for an untouched tree.
-func (t *Tree) compareUntouched() Comparison {
+// useAllProofs compares an untouched tree, and returns the number of its entries.
+func (t *Tree) useAllProofs() int {
 	for i := range t.evidence.isUsed {
 		t.evidence.isUsed[i] = true
 	}
 	t.Unread.Store(t.Files)
-	return Comparison{Equal: len(t.evidence.isUsed), IsAlike: true}
+	return len(t.evidence.isUsed)
 }
 
-// useProof reports whether a proof holds for an entry, or for the link that stands for it.
-func (t *Tree) useProof(e names.Entry, local string) (version catalog.FileVersion, holds bool) {
+// useProof returns the proof that holds for an entry, or for the link that stands for it, or nil.
+func (t *Tree) useProof(e names.Entry, local string) *proof {
 	wanted := newProof(local, proofOfFile, e.ID, disk.Identity{})
 	if link := t.links.Covering(local); link != nil {
 		wanted = newLinkProof(link)
@@ -91,23 +87,26 @@ func (t *Tree) useProof(e names.Entry, local string) (version catalog.FileVersio
 	}
 
 	i := t.evidence.earlier.scan.findHolding(wanted)
-	if i >= 0 && wanted.kind == proofOfFile && t.evidence.earlier.proofs.all[i].identity.Size != e.Size {
-		i = -1 // the listing is wrong
+	if i < 0 {
+		return nil
 	}
-	if i >= 0 {
-		t.evidence.isUsed[i] = true
+	p := &t.evidence.earlier.proofs.all[i]
+	if p.kind == proofOfFile && p.identity.Size != e.Size { // the listing is wrong
+		return nil
 	}
-	return wanted.version, i >= 0
+
+	t.evidence.isUsed[i] = true
+	return p
 }
 
 func newLinkProof(l *symlinks.Accepted) proof {
 	return newProof(l.Path, proofOfLink, symlinks.VersionOf(l.Target), disk.Identity{})
 }
 
-// skipProvedFile handles a file that has the wanted content. It is only visited if the catalog needs a new record of it.
+// skipProvedFile handles a file that has the wanted content. It is only visited if it needs a new record.
 func (t *Tree) skipProvedFile(e names.Entry, local string) {
 	t.duplicates.findOrRecordOriginal(e, local)
-	if t.Revised[e.Path] || len(t.links.aliases[local]) > 0 {
+	if t.Revised[e.Path] || len(t.links.aliases[local]) > 0 || t.Update.steps[local] != nil {
 		t.evidence.addPending(e, local)
 	} else {
 		t.evidence.skippedBytes += e.Size
@@ -138,7 +137,7 @@ func (t *Tree) forEachPendingEntry(fn func(e names.Entry, local string) error) e
 }
 
 // recordRead records that Compare has found the wanted content in a file, so that Save does not read it again.
-func (t *Tree) recordRead(e names.Entry, local string, file readFile) {
+func (t *Tree) recordRead(e names.Entry, local string, file existing) {
 	isFile := file.settled != disk.Identity{} && file.settled.Size == e.Size
 	if !isFile || file.settled.Ctime == disk.CtimeUnknown {
 		return
@@ -158,7 +157,7 @@ func (t *Tree) recordRead(e names.Entry, local string, file readFile) {
 // findVerifiedFile returns the record of an existing file that need not be read. Call it after Compare.
 func (t *Tree) findVerifiedFile(e names.Entry, local string) (h catalog.HashedFile, ok bool) {
 	ev := &t.evidence
-	if ev.earlier == nil || t.needsOwnCopy(local) {
+	if ev.earlier == nil || t.Update.findStep(local).needsOwnCopy() {
 		return h, false
 	}
 
@@ -183,7 +182,7 @@ func (t *Tree) findVerifiedFile(e names.Entry, local string) (h catalog.HashedFi
 	return h, true
 }
 
-// renewIdentity records the identity of a file whose mode this download has changed.
+// renewIdentity records the identity of a file whose mode or time this download has changed.
 func (ev *evidence) renewIdentity(local string, before, after disk.Identity) {
 	p := newProof(local, proofOfFile, content.ID{}, after)
 	if ev.read[p.pathHash()] == before {
@@ -195,9 +194,8 @@ func (ev *evidence) renewIdentity(local string, before, after disk.Identity) {
 }
 
 // proveFile records a file that has the wanted content.
-func (t *Tree) proveFile(local string, r catalog.FileRecord, existed bool) {
-	mayHideEdit := !existed && t.inPlace && !r.Identity.ShowsNextWrite()
-	if r.Identity.IsProof() && !mayHideEdit {
+func (t *Tree) proveFile(local string, r catalog.FileRecord) {
+	if r.Identity.IsProof() {
 		t.evidence.add(newProof(local, proofOfFile, r.ID, r.Identity))
 		return
 	}
@@ -229,30 +227,19 @@ func (t *Tree) StoreNotes(ctx context.Context, c *catalog.Catalog, attrs content
 	}
 
 	notes := c.NotesOf(t.Target)
-	var was proofsHead
-	var kept Earlier
-	if ev.earlier != nil {
-		was = ev.earlier.proofs.proofsHead
-		kept.Listing, kept.Attrs = ev.earlier.Listing, ev.earlier.Attrs
-	}
-
-	isWhole := len(t.include) == 0
-	now := proofs{all: ev.mergeProofs(isWhole)}
-	now.proofsHead = proofsHead{ID: t.ID, Attrs: was.Attrs, Files: t.Files, Size: t.Size, LinkedSize: t.LinkedSize}
-
+	earlier := cmp.Or(ev.earlier, &Earlier{})
 	var errs []error
-	if t.sub == "" && (kept.Listing == nil || was.ID != t.ID) {
+	if t.sub == "" && (earlier.Listing == nil || earlier.proofs.ID != t.ID) {
 		errs = append(errs, writeNote(notes, listingFile, t.listing.CopyTo))
 	}
-
-	hasAppliedModes := isWhole && !t.hasModeProblem
-	if t.Attrs != nil && hasAppliedModes && (kept.Attrs == nil || was.Attrs != attrs) {
-		now.Attrs = attrs
+	if t.Attrs != nil && (earlier.Attrs == nil || earlier.proofs.Attrs != attrs) {
 		errs = append(errs, writeNote(notes, attrsFile, t.Attrs.CopyTo))
 	}
 
-	isFlawless := !ev.hasGaps && t.Problems.Count == 0 && len(t.plan.Edited) == 0
-	now.IsComplete = isWhole && isFlawless && now.Attrs == attrs
+	isFlawless := !ev.hasGaps && t.Problems.Count == 0 && !t.Update.hasEdits() && !t.Update.hasPendingAttrs()
+	now := proofs{all: ev.mergeProofs(len(t.include) == 0)}
+	now.proofsHead = proofsHead{ID: t.ID, Attrs: attrs, Files: t.Files, Size: t.Size, LinkedSize: t.LinkedSize}
+	now.IsComplete = len(t.include) == 0 && isFlawless
 	return errors.Join(append(errs, writeNote(notes, proofsFile, now.writeTo))...)
 }
 

@@ -24,9 +24,6 @@ type Attrs struct {
 	Path  names.Path  // the path in the listing
 	Mtime int64       // Unix nanoseconds; for times before 1970 and after 2200 see mtimeForAttrs
 	Mode  fs.FileMode // permission bits (0777)
-
-	// KeepsMode is true for a single file that is neither private nor executable. If it replaces a file, it gets that file's mode.
-	KeepsMode bool
 }
 
 // OwnerOnly stands in for attributes that exist, but could not be had. The file may have been private.
@@ -50,18 +47,17 @@ func AttrsOfOriginal(o names.Original) Attrs {
 	return Attrs{Path: AttrsRoot, Mtime: mtimeForAttrs(o.Modified), Mode: o.Mode}
 }
 
-// AttrsOfSingleFile returns the attributes of a file from its manifest or offer. It returns the zero value if the time is
-// unknown or out of range.
+// AttrsOfSingleFile returns the attributes of a file from its manifest or offer. They have no path if the time is unknown or out of range.
 func AttrsOfSingleFile(mtime int64, private, executable bool) Attrs {
-	a := Attrs{Path: AttrsRoot, Mtime: mtime, Mode: Attrs{}.FileMode(executable)}
-	if mtime == 0 || !a.Fits() {
-		return Attrs{}
+	mode := Attrs{}.FileMode(executable)
+	if private {
+		mode &= 0o700
 	}
 
-	if private {
-		a.Mode &= 0o700
+	a := Attrs{Path: AttrsRoot, Mtime: mtime, Mode: mode}
+	if mtime == 0 || !a.Fits() {
+		return Attrs{Mode: mode}
 	}
-	a.KeepsMode = !private && !executable
 	return a
 }
 
@@ -100,6 +96,14 @@ func IsExecutableFile(info fs.FileInfo) bool { return !info.IsDir() && info.Mode
 // IsPrivateFile reports whether info describes a file that not everybody may read. A file that is shared alone has no
 // attributes, but only its time and these two marks.
 func IsPrivateFile(info fs.FileInfo) bool { return !info.IsDir() && info.Mode()&0o044 != 0o044 }
+
+// FindReadRights returns the bits of a mode that show a file, or the content of a directory, to other users.
+func FindReadRights(mode fs.FileMode, isDir bool) fs.FileMode {
+	if isDir {
+		return mode & 0o055
+	}
+	return mode & 0o044
+}
 
 // The valid times are from 1970 to 2200.
 const (
@@ -216,12 +220,9 @@ func ReadAttrs(r io.Reader) iter.Seq2[Attrs, error] {
 }
 
 // FileMode returns the mode with which to create the file, before the umask is applied. The owner can always
-// read and write the file. The parameter executable is the file's flag in the listing. With KeepsMode, FileMode
-// returns 0, which stands for the mode of the replaced file, or else UsualFileMode.
+// read and write the file. The parameter executable is the file's flag in the listing.
 func (a Attrs) FileMode(executable bool) fs.FileMode {
 	switch {
-	case a.KeepsMode:
-		return 0
 	case a == Attrs{} && executable:
 		return UsualFileMode | 0o111
 	case a == Attrs{}:

@@ -103,16 +103,13 @@ func (f Identity) Settable() bool {
 	return f.Ctime == 0 || (f.Ctime == f.Mtime && f.Ctime%int64(10*time.Millisecond) == 0)
 }
 
-// IsProof reports whether a file that keeps this identity has kept its data. That is not so on disks whose times are coarse, or can be
-// restored, and not for an identity that Settled has doubted.
+// IsProof reports whether a downloaded file that keeps this identity has kept its data. That is not so on disks whose times are coarse,
+// or can be restored, and not for an identity that Settled has doubted. A ctime that equals the mtime proves nothing: Samba and
+// rclone report it that way, and elsewhere a write within the same clock tick would leave both as they are.
 func (f Identity) IsProof() bool {
 	isCoarse := f.Ctime%int64(10*time.Millisecond) == 0
-	return !isCoarse && !f.Settable() && f.Ctime != CtimeUnknown && f.Ctime != CtimeDoubted
+	return !isCoarse && f.Ctime != f.Mtime && f.Ctime != CtimeUnknown && f.Ctime != CtimeDoubted
 }
-
-// ShowsNextWrite reports whether even a write within the same clock tick changes the identity of a file that was just saved. Such
-// a write sets the modification time to the ctime.
-func (f Identity) ShowsNextWrite() bool { return f.Mtime != f.Ctime }
 
 // timePrecision returns a duration that is longer than the time precision of the file's disk. It guesses the precision
 // from the file's own time.
