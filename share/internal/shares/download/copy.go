@@ -3,6 +3,7 @@ package download
 import (
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/p2pshare/p2pshare/share/internal/lookup/resolve"
 	"github.com/p2pshare/p2pshare/share/internal/store/copies"
@@ -36,6 +37,43 @@ func (d *Download) chooseRules(usual copies.Consent) copies.Rules {
 // describeCopy returns the record that follows an earlier one, which may be zero.
 func describeCopy(earlier copies.Record, origin copies.Origin, path string, versions copies.Versions) copies.Record {
 	return copies.Record{Origin: earlier.Follow(origin), Path: path, Born: readBirthTime(path), Versions: versions}
+}
+
+// wholeCopy is the copy of a whole directory, inside which the file or subdirectory of options.Path is saved at its place.
+type wholeCopy struct {
+	copies.Record
+	paths copies.PathMap
+}
+
+// findWholeCopy returns the directory of the wholeCopy for a target, or "".
+func (d *Download) findWholeCopy(target string) (dir string) {
+	dir, isAtItsPlace := strings.CutSuffix(target, filepath.FromSlash("/"+string(d.options.Path)))
+	if d.options.Path == "" || !isAtItsPlace {
+		return ""
+	}
+
+	saved, isRecorded := d.Catalog.SavedHead(dir)
+	if !isRecorded || !saved.IsSame(d.describeOrigin(d.candidate, "")) {
+		return ""
+	}
+	return dir
+}
+
+// cutFromWhole returns the record of the part at target, which is taken from that of the whole copy in dir.
+func (d *Download) cutFromWhole(dir, target string, paths copies.PathMap) (*wholeCopy, copies.Record) {
+	whole := &wholeCopy{paths: paths}
+	whole.Record, _ = d.Catalog.Saved(dir) // without a record, all files count as the user's
+
+	versions := paths.CutPart(whole.VersionsFor(readBirthTime(dir)))
+	part := describeCopy(copies.Record{}, d.describeOrigin(d.candidate, d.options.Path), target, versions)
+	part.IsOld = whole.IsOld
+	return whole, part
+}
+
+// pasteIntoWhole stores the versions of a part.
+func (d *Download) pasteIntoWhole(whole *wholeCopy, part copies.Versions) error {
+	whole.Versions = whole.paths.PastePart(whole.Versions, part)
+	return d.Catalog.PutSaved(whole.Record)
 }
 
 // readBirthTime returns the value for copies.Record.Born.

@@ -46,7 +46,7 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 	}
 	t.IsOwnerOnly = d.lacksAttrs
 
-	if real := d.findRealTarget(c, t, at); real != "" {
+	if real := d.findRealTarget(t, at); real != "" {
 		parent, err := d.openTargetParent(filepath.Dir(real))
 		if err != nil {
 			return err

@@ -32,6 +32,7 @@ type folder struct {
 
 	// Set by reviewExisting.
 	record   copies.Record // as it is stored
+	whole    *wholeCopy    // nil: the record is stored by itself
 	keepsAll bool          // see copies.Download
 	written  []string      // see change
 	extra    report.FileList
@@ -95,6 +96,23 @@ func (f *folder) findRecord(path string) (copies.Record, bool) {
 	return saved, true
 }
 
+// loadRecord sets f.record, which is zero if the target is no copy of this origin.
+func (f *folder) loadRecord() error {
+	var isRecorded bool
+	f.record, isRecorded = f.findRecord(f.at.path)
+	dir := f.findWholeCopy(f.at.path)
+	if isRecorded || dir == "" {
+		return nil
+	}
+
+	paths, err := f.tree.MapToWhole()
+	if err != nil {
+		return err
+	}
+	f.whole, f.record = f.cutFromWhole(dir, f.at.path, paths)
+	return nil
+}
+
 // reviewExisting implements saving.Tree.Review. After an error, nothing has changed.
 func (f *folder) reviewExisting(ctx context.Context) error {
 	if err := f.openEarlier(ctx, f.at.path); err != nil {
@@ -113,7 +131,7 @@ func (f *folder) reviewExisting(ctx context.Context) error {
 	visibleExtra := f.listExtraFiles(found)
 
 	hasSavedFiles := found.Equal > 0 || len(u.List(isOtherVersion)) > 0
-	isSameDir := f.record.Born != 0 && f.record.Born == readBirthTime(f.at.path)
+	isSameDir := f.whole == nil && f.record.Born != 0 && f.record.Born == readBirthTime(f.at.path)
 	if !isSameDir && !hasSavedFiles { // the user has deleted the copy, and has made another directory
 		u.Disown()
 		facts = copies.FolderFacts{Consent: facts.Consent}
@@ -144,7 +162,11 @@ func (f *folder) prepareUpdate() (*saving.Update, copies.FolderFacts, error) {
 		return saving.NewUpdate(rules, nil, nil), facts, nil
 	}
 
-	f.record, facts.Recorded = f.findRecord(f.at.path)
+	if err := f.loadRecord(); err != nil {
+		return nil, facts, err
+	}
+	facts.Recorded = f.record.Path != ""
+
 	saved, err := f.listSavedVersions()
 	if err != nil {
 		return nil, facts, err
@@ -269,7 +291,10 @@ func (f *folder) recordEnd() error {
 	if err != nil {
 		return err
 	}
-	f.record, _ = f.findRecord(f.at.path)
+	if err := f.loadRecord(); err != nil {
+		return err
+	}
+
 	keepsAll := copies.JudgeKinship(f.record.Versions, offered).KeepsOutdated(false)
 	f.putRecord(f.record.Versions.After(copies.Download{Offered: offered, IsNew: true, KeepsAll: keepsAll}))
 	return nil
@@ -282,7 +307,14 @@ func (f *folder) putRecord(versions copies.Versions) {
 	}
 
 	f.record = record
-	if err := f.Catalog.PutSaved(record); err != nil {
+	var err error
+	if f.whole != nil {
+		err = f.pasteIntoWhole(f.whole, versions)
+	} else {
+		err = f.Catalog.PutSaved(record)
+	}
+
+	if err != nil {
 		f.Meter.Note("later downloads will not recognize this copy: %s", names.Escape(err.Error()))
 	}
 }

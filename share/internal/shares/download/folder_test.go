@@ -263,6 +263,30 @@ func TestPartUnderOwnNameIsRecognizedByItsOrigin(t *testing.T) {
 	bob.mustHave("data", "a=4 b=2 test/c=3")
 }
 
+func TestPartInsideItsWholeCopyIsNoEdit(t *testing.T) {
+	t.Parallel()
+	for name, part := range map[string]share.GetOptions{
+		"a subfolder":                {Path: "train", Target: "set"},
+		"a subfolder, named in full": {Path: "train", Target: "set/train"},
+		"a file":                     {Path: "train/a", Target: "set/train", Force: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ann, bob := startPerson(t), startPerson(t)
+			part.Target = bob.path(part.Target)
+			ann.publish("set", "c=3 train/a=1 train/b=2")
+			bob.mustGet(ann, "set", share.GetOptions{})
+
+			ann.publish("set", "c=5 train/a=4 train/b=2")
+			bob.mustGet(ann, "set", part)
+			bob.mustHave("set", "c=3 train/a=4 train/b=2")
+
+			ann.publish("set", "c=5 train/a=6 train/b=2")
+			bob.mustGet(ann, "set", share.GetOptions{})
+			bob.mustHave("set", "c=5 train/a=6 train/b=2")
+		})
+	}
+}
+
 func TestForceSetsAsideAnEditWhereAFolderGoes(t *testing.T) {
 	t.Parallel()
 	ann, bob := startPerson(t), startPerson(t)

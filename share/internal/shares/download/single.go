@@ -26,6 +26,7 @@ type single struct {
 	at      target
 	origin  copies.Origin
 	record  copies.Record // of any origin; zero: no download has saved a file there
+	whole   *wholeCopy    // nil: the record is stored by itself
 }
 
 // saveSingleFile saves the file c. attrs are zero if they are unknown.
@@ -109,6 +110,13 @@ func (s *single) compareAndSave(ctx context.Context, offered copies.Version) err
 func (s *single) loadRecord() {
 	var isRecorded bool
 	s.record, isRecorded = s.Catalog.SavedFile(s.at.path)
+	if dir := s.findWholeCopy(s.at.path); dir != "" && !isRecorded {
+		paths := copies.PathMap{}
+		paths.Add(copies.Top, s.options.Path)
+		s.whole, s.record = s.cutFromWhole(dir, s.at.path, paths)
+		return
+	}
+
 	if (isRecorded && !s.record.IsOld) || !s.at.isTaken() {
 		return
 	}
@@ -225,7 +233,10 @@ func (s *single) putRecord() {
 	}
 
 	record := describeCopy(s.record, s.origin, s.at.path, f.Update.ListVersions(false))
-	if !record.Equal(s.record) || !proof.ID.IsZero() {
+	switch {
+	case s.whole == nil && (!record.Equal(s.record) || !proof.ID.IsZero()):
 		s.Catalog.PutSavedFile(record, proof)
+	case s.whole != nil && !record.Equal(s.record):
+		s.pasteIntoWhole(s.whole, record.Versions)
 	}
 }

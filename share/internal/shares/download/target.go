@@ -123,17 +123,11 @@ func (d *Download) spellAsRecorded(path string) string {
 
 // findRealTarget returns the directory that at leads to, if at is the publisher's link in an earlier copy of the whole directory.
 // Otherwise it returns "".
-func (d *Download) findRealTarget(c resolve.Candidate, t *saving.Tree, at target) string {
-	whole, isInCopy := strings.CutSuffix(at.path, filepath.FromSlash("/"+string(d.options.Path)))
-	if d.options.Path == "" || !isInCopy {
-		return ""
+func (d *Download) findRealTarget(t *saving.Tree, at target) string {
+	if whole := d.findWholeCopy(at.path); whole != "" {
+		return t.FollowLinkAtPart(whole)
 	}
-
-	saved, isRecorded := d.Catalog.SavedHead(whole)
-	if !isRecorded || !saved.IsSame(d.describeOrigin(c, "")) {
-		return ""
-	}
-	return t.FollowLinkAtPart(whole)
+	return ""
 }
 
 // openDirTarget is chooseAndOpenTarget for the directory c, or for the subdirectory that options.Path selects.
@@ -164,7 +158,7 @@ func (d *Download) CheckOutsideHome(dir string) error {
 // isEarlierDownload reports whether dir is an earlier download with the same name or content. It returns false if
 // dir contains an entry with this name that is not part of that download, because then the new download belongs inside dir.
 func (d *Download) isEarlierDownload(dir string, name names.Name, wanted copies.Origin) bool {
-	if d.Catalog.CompareWithSaved(dir, wanted) == catalog.NoCopy {
+	if d.Catalog.CompareWithSaved(dir, wanted) == catalog.NoCopy && d.findWholeCopy(filepath.Clean(dir)) == "" {
 		return d.isTargetCopy
 	}
 	inside := filepath.Join(dir, string(name))

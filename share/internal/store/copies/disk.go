@@ -59,8 +59,8 @@ func cutHead(value []byte) (h head, versions []byte, ok bool) {
 		return head{}, nil, false
 	}
 
-	h.IsOld = h.Format == 0
-	if h.IsOld {
+	if h.Format == 0 {
+		h.IsOld = true
 		return h, versions, min(h.FileCount, h.FoundCount) >= 0 && h.FileCount <= len(versions)/keyLen-h.FoundCount
 	}
 	return h, versions, h.Format == format && len(versions)%versionLen == 0
@@ -76,7 +76,7 @@ func DecodeRecord(value []byte) (Record, bool) {
 	switch {
 	case !ok:
 		return Record{}, false
-	case h.IsOld:
+	case h.Format == 0:
 		h.Versions = decodeOldVersions(h, encoded)
 		return h.Record, true
 	}

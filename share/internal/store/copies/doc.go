@@ -2,5 +2,6 @@
 // only plain values. Package catalog stores its records, and package saving examines the disk and carries out the decisions.
 //
 // Begin with [Decide] in decide.go, which decides for one path. attrs.go has the rules for modes and times. record.go has what earlier
-// downloads have saved, and history.go adds a download to that. folder.go decides whether a folder is a copy at all.
+// downloads have saved, and history.go adds a download to that, also one of a part (part.go).
+// folder.go decides whether a folder is a copy at all.
 package copies

@@ -214,8 +214,10 @@ func (vs Versions) WithAttrsOf(last Versions) (all Versions) {
 				continue
 			}
 
-			for i := first; i < first+len(saved) && v.Mode != 0; i++ {
-				all[i].Mode, all[i].Time = v.Mode, v.Time
+			for i := first; i < first+len(saved); i++ {
+				if all[i].Mode == 0 {
+					all[i].Mode, all[i].Time = v.Mode, v.Time
+				}
 			}
 		}
 	})

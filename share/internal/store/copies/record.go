@@ -65,7 +65,7 @@ type Record struct {
 
 	Versions Versions `json:"-"`
 	// IsOld is true for the record of release 0.6.0 or earlier, which has no folders, modes or times; see Versions.WithAttrsOf.
-	IsOld bool `json:"-"`
+	IsOld bool `json:"old,omitempty"`
 }
 
 // Equal reports whether two records are the same.
@@ -95,6 +95,8 @@ func NewKey(p names.Path, id content.ID) (k Key) {
 func HashPath(p names.Path) PathHash { return NewKey(p, content.ID{}).Path() }
 
 func (k Key) Path() PathHash { return PathHash(binary.BigEndian.Uint64(k[:])) }
+
+func (k *Key) setPath(p PathHash) { binary.BigEndian.PutUint64(k[:], uint64(p)) }
 
 type contentPrefix [len(Key{}) - pathHashLen]byte
 

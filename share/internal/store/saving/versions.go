@@ -15,7 +15,7 @@ import (
 
 // ListOffered returns the value for copies.Download.Offered. Set Attrs first. It may run beside Save.
 func (t *Tree) ListOffered() (copies.Versions, error) {
-	all, err := t.listVersions(t.listing, t.Attrs)
+	all, err := t.listVersions(t.listing, t.Attrs, t.include)
 	if err != nil {
 		return nil, err
 	}
@@ -33,7 +33,7 @@ func (t *Tree) ListNoted(noted *Earlier) (copies.Versions, error) {
 	if list == nil {
 		list = t.listing
 	}
-	all, err := t.listVersions(list, noted.Attrs)
+	all, err := t.listVersions(list, noted.Attrs, nil)
 
 	if noted.Attrs != nil { // otherwise it is unknown whether the mode of the directory itself is the user's
 		all = append(all, describeDir(copies.Top, noted.Attrs, noted.Attrs.DirMode(t.sub)))
@@ -41,8 +41,26 @@ func (t *Tree) ListNoted(noted *Earlier) (copies.Versions, error) {
 	return copies.SortVersions(all), err
 }
 
+// MapToWhole returns the paths that the files and directories of the wanted part have in the whole directory.
+func (t *Tree) MapToWhole() (copies.PathMap, error) {
+	paths := copies.PathMap{}
+	add := func(relative string) { paths.Add(names.Path(relative), names.Path(path.Join(string(t.sub), relative))) }
+	add(string(copies.Top))
+
+	var dirs newDirs
+	for e, err := range t.listing.EntriesBelow(t.sub) {
+		if err != nil {
+			return nil, err
+		}
+		relative, _ := t.pathInPart(e)
+		add(string(relative))
+		dirs.visit(path.Dir(string(relative)), add)
+	}
+	return paths, nil
+}
+
 // listVersions returns the files of the wanted part, and the subdirectories that the patterns need.
-func (t *Tree) listVersions(list, attrs *listing.File) ([]copies.Version, error) {
+func (t *Tree) listVersions(list, attrs *listing.File, include includePatterns) ([]copies.Version, error) {
 	all := make([]copies.Version, 0, t.Files+t.Files/4+1)
 	walk := listing.WalkAttrs(attrs)
 	defer walk.Stop()
@@ -58,7 +76,7 @@ func (t *Tree) listVersions(list, attrs *listing.File) ([]copies.Version, error)
 		}
 
 		own := walk.Of(e.Path)
-		isSelected := t.include.matchPath(relative, e.Kind == names.KindDir)
+		isSelected := include.matchPath(relative, e.Kind == names.KindDir)
 		if e.Kind == names.KindFile {
 			all = append(all, describeFile(relative, e, own, isSelected))
 		}
