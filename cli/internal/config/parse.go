@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -73,7 +72,7 @@ func (s *Settings) parseValues() error {
 		parseSetting(s, "metrics", &s.Metrics, control.ParseAddr),
 		parseList(s, "api_host", &s.APIHosts, func(name string) (string, error) { return name, control.CheckHostName(name) }),
 		parseSetting(s, "pprof", &s.Pprof, parseBool),
-		parseSetting(s, "log_file", &s.LogFile, filepath.Abs),
+		parseSetting(s, "log_file", &s.LogFile, s.Values["log_file"].makeAbsolute),
 		parseSetting(s, "log_level", &s.LogLevel, parseLogLevel),
 		parseSetting(s, "inbox", &s.Inbox, parseInbox),
 		parseSetting(s, "accept_left", &s.AcceptLeft, sizeParserWithMin(1)),

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/share"
 )
 
 // Read reads and checks all settings. The flag takes precedence over the environment, config.toml and
@@ -55,7 +56,7 @@ func readInHome(con *console.Console, cmd *cobra.Command, home Value, ignored []
 			}
 		}
 	}
-	s.Folder, err = findDownloadFolder(con, s.Values["folder"].Text())
+	s.Folder, err = findDownloadFolder(con, s.Values["folder"])
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +78,7 @@ func Reread(con *console.Console, s *Settings) *Settings {
 	}
 	next, err := s.withValues(values)
 	if err == nil && !values["folder"].IsExplicit() {
-		next.Folder, err = findDownloadFolder(con, values["folder"].Text())
+		next.Folder, err = findDownloadFolder(con, values["folder"])
 	}
 	if err != nil {
 		return s
@@ -160,17 +161,25 @@ func findDataDirectory(con *console.Console, cmd *cobra.Command) (Value, error) 
 		}
 		v.Texts = []string{filepath.Join(data, "p2pshare")}
 	}
-	abs, err := filepath.Abs(v.Text())
+	abs, err := filepath.Abs(v.Text()) // another reading of ".." would give the device a new identity
 	v.Texts = []string{abs}
 	return v, err
 }
 
 // findDownloadFolder returns the absolute path for a value of the setting folder.
-func findDownloadFolder(con *console.Console, text string) (string, error) {
-	if text == "" {
+func findDownloadFolder(con *console.Console, v Value) (string, error) {
+	if v.Text() == "" {
 		return DefaultFolder(con), nil
 	}
-	return filepath.Abs(text)
+	return v.makeAbsolute(v.Text())
+}
+
+// makeAbsolute returns the absolute path for a text of v. A path in config.toml keeps the place that it had in earlier releases.
+func (v Value) makeAbsolute(text string) (string, error) {
+	if v.from == fromFile {
+		return filepath.Abs(text)
+	}
+	return share.AbsolutePath(text)
 }
 
 // DefaultFolder returns the default of the setting folder: p2pshare in the user's home directory, or "" if there is no

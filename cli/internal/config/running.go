@@ -9,7 +9,6 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
@@ -75,7 +74,7 @@ func (s *Settings) comparableTexts(row setting, texts []string) []string {
 	case text == "":
 		text = defaults[row.key]
 	case slices.Contains(pathKeys, row.key) && slices.Equal(texts, s.Values[row.key].Texts):
-		if absolute, err := console.AbsolutePath(text); err == nil {
+		if absolute, err := s.Values[row.key].makeAbsolute(text); err == nil {
 			text = absolute
 		}
 	}

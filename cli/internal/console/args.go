@@ -114,13 +114,13 @@ func newExistsCheck(paths []string) func(path string) bool {
 	dir := ""
 	listed := map[string]bool{}
 	if len(paths) >= wordsMax {
-		dir = filepath.Dir(paths[0])
-		for _, name := range readDirNames(dir, 2*len(paths)) { // the directory may have many more files
+		dir, _ = filepath.Split(paths[0])                          // filepath.Dir would drop a link before ".."
+		for _, name := range readDirNames(dir+".", 2*len(paths)) { // the directory may have many more files
 			listed[name] = true
 		}
 	}
 	return func(path string) bool {
-		if listed[filepath.Base(path)] && filepath.Dir(path) == dir {
+		if parent, name := filepath.Split(path); listed[name] && parent == dir {
 			return true
 		}
 		_, err := os.Lstat(path)

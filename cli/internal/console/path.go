@@ -14,10 +14,10 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
-// AbsolutePath makes path absolute. It refuses a path that is not UTF-8. JSON would change such a path on the way
-// to the daemon, and the changed path might be that of another file.
+// AbsolutePath makes a typed path absolute; see share.AbsolutePath. It refuses a path that is not UTF-8. JSON would change such
+// a path on the way to the daemon, and the changed path might be that of another file.
 func AbsolutePath(path string) (string, error) {
-	abs, err := filepath.Abs(path)
+	abs, err := share.AbsolutePath(path)
 	if err == nil && !utf8.ValidString(abs) {
 		return "", GeneralUsageError("the path \"%s\" is not UTF-8", share.Escape(abs)).
 			WithHint("rename that folder, for example with convmv -f latin1 -t utf8, or use another one")
@@ -29,7 +29,7 @@ func AbsolutePath(path string) (string, error) {
 // arguments with a backslash are paths.
 func AbsoluteIfPath(what string) (string, error) {
 	slashed := filepath.ToSlash(what)
-	isRelative := strings.HasPrefix(what, "./") || strings.HasPrefix(what, "../")
+	isRelative := strings.HasPrefix(what, "./") || strings.HasPrefix(what+"/", "../")
 	isWrittenAsPath := filepath.IsAbs(what) || slashed != what || isRelative
 	if isWrittenAsPath || (strings.Contains(strings.TrimSuffix(what, "/"), "/") && PathExists(what)) {
 		return AbsolutePath(what)
@@ -43,7 +43,7 @@ type WorkingDir struct{ path string }
 
 // AbsolutePath is like the function AbsolutePath.
 func (w *WorkingDir) AbsolutePath(path string) (string, error) {
-	if !filepath.IsLocal(path) {
+	if !filepath.IsLocal(path) || hasParentStep(path) {
 		return AbsolutePath(path)
 	}
 	if w.path == "" {
@@ -56,9 +56,21 @@ func (w *WorkingDir) AbsolutePath(path string) (string, error) {
 	return filepath.Join(w.path, path), nil
 }
 
-// RelativePath returns path relative to the working directory if it is inside, otherwise unchanged.
+func hasParentStep(path string) bool { return strings.Contains("/"+path+"/", "/../") }
+
+// CleanPath is like filepath.Clean for a typed path. The result is absolute if ".." follows a link to another place.
+func CleanPath(path string) string {
+	meant, err := share.AbsolutePath(path)
+	if cleaned, _ := filepath.Abs(path); err == nil && cleaned != meant {
+		return meant
+	}
+	return filepath.Clean(path)
+}
+
+// RelativePath returns a clean path relative to the working directory if it is inside, otherwise unchanged. It never adds "..",
+// because the working directory may be a link.
 func RelativePath(path string) string {
-	here, _ := os.Getwd()
+	here, _ := share.AbsolutePath(".") // if it was deleted, nothing is inside
 	if rel, err := filepath.Rel(here, path); err == nil && filepath.IsLocal(rel) {
 		return rel
 	}

@@ -46,6 +46,7 @@ existing folder, for example share/man/man1.`,
 func manName(cmd *cobra.Command) string { return strings.ReplaceAll(cmd.CommandPath(), " ", "-") }
 
 func writeManPages(con *console.Console, root *cobra.Command, dir string) error {
+	dir = console.CleanPath(dir)
 	for _, cmd := range documentedCommands(root) {
 		path := filepath.Join(dir, manName(cmd)+".1")
 		if err := os.WriteFile(path, []byte(manPage(cmd)), 0o644); err != nil {

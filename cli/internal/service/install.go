@@ -108,7 +108,7 @@ func copySettings(con *console.Console, cmd *cobra.Command, inst *installation) 
 	}
 	inst.settings, err = s.OverridesAsVariables()
 	if err == nil && s.IsSet("folder") {
-		inst.folder, err = console.AbsolutePath(s.Values["folder"].Text())
+		inst.folder, err = console.AbsolutePath(s.Folder)
 	}
 	return err
 }

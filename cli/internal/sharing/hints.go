@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -47,7 +46,7 @@ func addNotSharedHint(ctx context.Context, use *connect.Session, what string, er
 		if listErr != nil {
 			return err
 		}
-		abs, pathErr := filepath.Abs(what)
+		abs, pathErr := share.AbsolutePath(what)
 		if l.Kind == share.KindDir && pathErr == nil && l.State != string(share.StateMissing) && share.Contains(l.Path, abs) {
 			return console.WithHint(err, "it is part of "+fault.QuoteForShell(l.Name)+": add that again with --exclude, or remove all of it", fault.NotFound)
 		}

@@ -89,12 +89,23 @@ func (a *action) freeFiles(ctx context.Context) error {
 // relativeTo makes the absolute ones among some paths relative to dir.
 func relativeTo(dir string, paths []string) (relative []string) {
 	for _, p := range paths {
-		if inside, err := filepath.Rel(dir, p); err == nil && filepath.IsAbs(p) && filepath.IsLocal(inside) {
-			p = inside
+		if filepath.IsAbs(p) {
+			p = cutFolder(dir, console.CleanPath(p))
 		}
 		relative = append(relative, p)
 	}
 	return relative
+}
+
+// cutFolder returns an absolute path relative to dir if it is inside, otherwise unchanged.
+func cutFolder(dir, path string) string {
+	real, _ := filepath.EvalSymlinks(dir) // a path with ".." may have lost its links; a new folder has only its typed form
+	for _, outer := range []string{dir, real} {
+		if inside, err := filepath.Rel(outer, path); err == nil && filepath.IsLocal(inside) {
+			return inside
+		}
+	}
+	return path
 }
 
 // warnOfUnknownChoices names the paths in --only that a joined folder does not have.

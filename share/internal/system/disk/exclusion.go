@@ -170,13 +170,10 @@ func matchesEntry(text, dir, local string) bool {
 }
 
 func makeAbsolute(text, base string) string {
-	switch {
-	case filepath.IsAbs(text):
-		return filepath.Clean(text)
-	case text != "" && os.IsPathSeparator(text[0]): // Windows: the root of the same drive
+	if text != "" && os.IsPathSeparator(text[0]) && !filepath.IsAbs(text) { // Windows: the root of the same drive
 		return filepath.Join(filepath.VolumeName(base)+string(filepath.Separator), text)
 	}
-	return filepath.Join(base, text)
+	return spelling.Absolute(text, base)
 }
 
 func pathExists(path string) bool {

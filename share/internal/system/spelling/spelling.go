@@ -5,6 +5,7 @@
 //
 // Begin with Locate. Read gets its arguments from the disk. An Index gets them from memory, and also finds the spellings under
 // which a place may be stored. Paths are absolute. Hard links and bind mounts are separate places.
+// Absolute decides what ".." means in a typed path.
 package spelling
 
 import (
