@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/p2pshare/p2pshare/share/internal/store/exclusion"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 
@@ -72,4 +73,39 @@ func ReadExclusions(ctx context.Context, texts, paths []string, workDir string) 
 		e.Effects = nil
 	}
 	return e, nil
+}
+
+// DoubtfulPath is one of several paths that the user may want to stay out.
+//
+// It is for p2pshare itself, and may change.
+type DoubtfulPath struct {
+	Path   string
+	Reason DoubtReason
+	// Patterns has an element for each other path that would include Path. It is the patterns that keep Path out of that directory.
+	Patterns map[string][]string
+}
+
+// DoubtReason says why a path is doubtful.
+//
+// It is for p2pshare itself, and may change.
+type DoubtReason = exclusion.Reason
+
+// The values of DoubtReason.
+//
+// It is for p2pshare itself, and may change.
+const (
+	DoubtIgnored       = exclusion.Ignored       // an ignore file covers the path
+	DoubtRulesUnknown  = exclusion.RulesUnknown  // an ignore file above it can't be read
+	DoubtBesideExclude = exclusion.BesideExclude // it repeats or lies inside another path, and a text names an existing entry
+)
+
+// FindDoubtfulPaths returns the absolute paths of a command that would overrule an exclusion, although the shell may have made them
+// from a wildcard. texts and workDir are as for ReadExclusions. A path that stands alone is never doubtful.
+//
+// It is for p2pshare itself, and may change.
+func FindDoubtfulPaths(paths, texts []string, workDir string) (doubtful []DoubtfulPath) {
+	for _, d := range exclusion.FindDoubts(paths, texts, workDir) {
+		doubtful = append(doubtful, DoubtfulPath(d))
+	}
+	return doubtful
 }

@@ -14,14 +14,7 @@ import (
 // ReadExcludeFlags returns the patterns that the values of --exclude mean for each of the absolute paths; see share.Exclusions. It
 // prints what each value leaves out. If one leaves out nothing, a user at a terminal must agree before anything is shared.
 func (c *Console) ReadExcludeFlags(ctx context.Context, typed, paths []string) (map[string][]string, error) {
-	workDir, _ := filepath.Abs(".") // if it was deleted, no relative path exists
-	texts := slices.Clone(typed)
-	for i, text := range texts {
-		if expanded, err := c.ExpandHome(text); err == nil && strings.Contains(filepath.ToSlash(text), "/") {
-			texts[i] = expanded
-		}
-	}
-	read, err := share.ReadExclusions(ctx, texts, paths, workDir)
+	read, err := share.ReadExclusions(ctx, c.expandExcludes(typed), paths, findWorkDir())
 	if err != nil || !read.HasEntries {
 		return read.Patterns, err
 	}
@@ -41,6 +34,22 @@ func (c *Console) ReadExcludeFlags(ctx context.Context, typed, paths []string) (
 		}
 	}
 	return read.Patterns, nil
+}
+
+// expandExcludes replaces the home directory in those values of --exclude that are paths.
+func (c *Console) expandExcludes(typed []string) []string {
+	texts := slices.Clone(typed)
+	for i, text := range texts {
+		if expanded, err := c.ExpandHome(text); err == nil && strings.Contains(filepath.ToSlash(text), "/") {
+			texts[i] = expanded
+		}
+	}
+	return texts
+}
+
+func findWorkDir() string {
+	dir, _ := filepath.Abs(".") // if it was deleted, no relative path exists
+	return dir
 }
 
 func (c *Console) noteExclusion(typed string, isException bool, effect share.ExclusionEffect) {

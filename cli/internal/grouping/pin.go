@@ -44,7 +44,8 @@ copies need --replace.
 
 With - as the only WHAT, each line of standard input is a WHAT; to pin a
 program's output, save it as a file first. If one of several fails, the others
-are pinned, and the exit code is that of the first error.
+are pinned, and the exit code is that of the first error. Among several paths as
+arguments, pin asks about those that a .p2pignore file covers.
 
 With --sealed, the file and its name are encrypted, so members can't read them.
 Only this device, devices named with --reader and the owner of the recovery
@@ -81,6 +82,10 @@ phrase can open it.`,
 			}
 			if len(args) > 1 && !req.Literal {
 				if err := checkSeveralToPin(cmd, args); err != nil {
+					return err
+				}
+				args, err = dropIgnoredPaths(cmd.Context(), con, args)
+				if err != nil {
 					return err
 				}
 			}

@@ -43,6 +43,30 @@ func checkSeveralToPin(cmd *cobra.Command, whats []string) error {
 	return nil
 }
 
+// dropIgnoredPaths returns the arguments without the paths that an ignore file covers, unless the user wants them.
+func dropIgnoredPaths(ctx context.Context, con *console.Console, whats []string) ([]string, error) {
+	var here console.WorkingDir
+	paths := make([]string, len(whats))
+	for i, what := range whats {
+		if path, err := here.AbsolutePath(what); err == nil && what != "" { // otherwise its pin fails
+			paths[i] = path // a name or an ID gives a missing path, which is always kept
+		}
+	}
+
+	kept, err := con.ChooseWholePaths(ctx, paths)
+	if err != nil {
+		return nil, err
+	}
+
+	var chosen []string
+	for i, what := range whats {
+		if _, isKept := kept[paths[i]]; isKept {
+			chosen = append(chosen, what)
+		}
+	}
+	return chosen, nil
+}
+
 // pinSeveral pins several arguments without --sealed.
 func pinSeveral(con *console.Console, cmd *cobra.Command, terms groups.PinRequest, whats []string) error {
 	pin := func(ctx context.Context, use pinClient, typed string) (done *groups.Pinned, _ error) {

@@ -8,6 +8,7 @@ package sending
 import (
 	"cmp"
 	"context"
+	"maps"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -53,7 +54,8 @@ A code looks like 4821-guitar-river-lamp, and each device can try three wrong
 ones. A PATH of - is standard input.
 
 Hidden files include .env and .git. --exclude, or a .p2pignore file in the
-folder, leaves files out. Both follow the rules of .gitignore.
+folder, leaves files out. Both follow the rules of .gitignore. Among several
+PATHs, send asks about those that these rules seem to leave out.
 
 With --to it sends to a device without a code: a contact, the name of a device
 that p2pshare lan lists, its IP or IP:PORT, or a device ID. The receiver accepts
@@ -271,26 +273,24 @@ func makeSendRequest(ctx context.Context, con *console.Console, paths []string, 
 		}
 		req.Paths = append(req.Paths, path)
 	}
-	err = applyExcludeFlags(ctx, con, f.exclude, &req)
+	err = applyExclusions(ctx, con, f.exclude, &req)
 	return req, clean, err
 }
 
-// applyExcludeFlags gives each path of req its own patterns, and drops the paths that are left out whole.
-func applyExcludeFlags(ctx context.Context, con *console.Console, typed []string, req *offers.SendRequest) (err error) {
-	if len(typed) == 0 || len(req.Paths) == 0 {
-		return nil
-	}
-	req.Exclude, err = con.ReadExcludeFlags(ctx, typed, req.Paths)
+// applyExclusions gives each path of req its own patterns, and drops the paths that are left out whole.
+func applyExclusions(ctx context.Context, con *console.Console, typed []string, req *offers.SendRequest) error {
+	kept, err := con.ChoosePaths(ctx, req.Paths, typed)
 	if err != nil {
 		return err
 	}
+
 	req.Paths = slices.DeleteFunc(req.Paths, func(path string) bool {
-		_, isKept := req.Exclude[path]
+		_, isKept := kept[path]
 		return !isKept
 	})
-	if len(req.Paths) == 0 {
-		return fault.Errorf(fault.Usage, "--exclude leaves out every PATH")
-	}
+
+	maps.DeleteFunc(kept, func(_ string, patterns []string) bool { return len(patterns) == 0 })
+	req.Exclude = kept
 	return nil
 }
 

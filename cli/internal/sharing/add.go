@@ -58,7 +58,8 @@ only if you agree, or use --extend.
 A folder is shared without its hidden files. Files that can't be shared, or that
 are restricted to fewer people, are left out and listed, and the exit code is
 12. Files left out by --exclude or by a .p2pignore file do not count as errors.
-Both follow the rules of .gitignore, including ** and !.
+Both follow the rules of .gitignore, including ** and !. Put patterns in quotes.
+Among several PATHs, add asks about those that these rules seem to leave out.
 
 With --watch the share follows the disk: when files are edited, moved, added or
 deleted, others get the new version under the same name. This takes seconds where
@@ -119,7 +120,7 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 	if err != nil {
 		return err
 	}
-	requests, err = applyExcludeFlags(cmd.Context(), con, f.Exclude, requests)
+	requests, err = applyExclusions(cmd.Context(), con, f.Exclude, requests)
 	if err != nil {
 		return err
 	}
@@ -287,17 +288,13 @@ func (f *addFlags) makeRequests(cmd *cobra.Command, paths []string) ([]control.A
 	return requests, nil
 }
 
-// applyExcludeFlags gives each request its own patterns, and drops the requests whose paths are left out whole.
-func applyExcludeFlags(ctx context.Context, con *console.Console, typed []string, requests []control.AddRequest) (kept []control.AddRequest, _ error) {
-	if len(typed) == 0 {
-		return requests, nil
-	}
-
+// applyExclusions gives each request its own patterns, and drops the requests whose paths are left out whole.
+func applyExclusions(ctx context.Context, con *console.Console, typed []string, requests []control.AddRequest) (kept []control.AddRequest, _ error) {
 	var paths []string
 	for _, req := range requests {
 		paths = append(paths, req.Path)
 	}
-	patterns, err := con.ReadExcludeFlags(ctx, typed, paths)
+	patterns, err := con.ChoosePaths(ctx, paths, typed)
 	if err != nil {
 		return nil, err
 	}
@@ -307,9 +304,6 @@ func applyExcludeFlags(ctx context.Context, con *console.Console, typed []string
 			req.Exclude = own
 			kept = append(kept, req)
 		}
-	}
-	if len(kept) == 0 {
-		return nil, fault.Errorf(fault.Usage, "--exclude leaves out every PATH")
 	}
 	return kept, nil
 }

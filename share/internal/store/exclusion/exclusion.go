@@ -5,6 +5,8 @@
 // keeps the exclusions under which it was made, even if their share ends or drops them, because it may be for other people. A new
 // command only names those of a share that has ended.
 //
+// Among several paths, the shell may have made one. FindDoubts returns those about which the user must be asked.
+//
 // Find collects the rules, and Rules.ForWalk gives them to a walk. Package disk has the meaning of patterns, and package access
 // decides who may get the files that remain.
 package exclusion

@@ -37,7 +37,7 @@ func readExclusionWith(find pathFinder, text, dir, workDir string) []string {
 	if !exists {
 		return readMissingPath(find, text, dir, workDir)
 	}
-	rule := "/" + globEscaper.Replace(local)
+	rule := MakePathPattern(local)
 	switch {
 	case !mayMatchAsPattern(text, dir):
 		return []string{rule}
@@ -74,6 +74,12 @@ func IsExcludedWhole(text, path, workDir string) bool {
 	_, isInside := findBelow(named, path)
 	return isInside
 }
+
+// NamesEntry reports whether a text is the path of an existing entry, seen from the directory base.
+func NamesEntry(text, base string) bool { return text != "" && pathExists(makeAbsolute(text, base)) }
+
+// MakePathPattern returns the pattern that matches only one path of a directory. The path has '/'.
+func MakePathPattern(local string) string { return "/" + globEscaper.Replace(local) }
 
 // globEscaper turns a path into a pattern that matches only this path.
 var globEscaper = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)

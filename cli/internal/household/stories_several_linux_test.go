@@ -1,0 +1,92 @@
+package household
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/p2pshare/p2pshare/share/synclab"
+)
+
+// These stories give a command the paths that a shell makes of a wildcard.
+
+const includeQuestion = `Include (it|them) all the same\? \[y/N\]`
+
+func (w *world) saveFiles(d *device, paths string) {
+	for _, path := range strings.Fields(paths) {
+		w.saveFile(d, path, path)
+	}
+}
+
+func TestUnquotedExcludeStaysOutOfAWatchedFolder(t *testing.T) {
+	tellStory(t, func(w *world) {
+		synclab.SilenceNotifications(w.t)
+		ann, bob := w.addServer("ann"), w.addServer("bob")
+		w.saveFiles(ann, "pics/a.jpg pics/1.raw pics/[2].raw pics/diary/may.txt")
+
+		w.answerOnce(ann, "add --watch pics --exclude pics/1.raw pics/[2].raw pics/diary", includeQuestion, "", exitDone)
+		w.refute(w.expect(ann, exitDone, "ls"), "diary")
+		w.expectDownload(bob, "pics", "pics/a.jpg")
+
+		w.saveFiles(ann, "pics/b.jpg pics/[2].raw pics/diary/june.txt")
+		time.Sleep(11 * time.Minute)
+		w.expectDownload(bob, ann.id+"/pics", "pics/a.jpg", "pics/b.jpg")
+	})
+}
+
+func TestSendAsksOnceAboutIgnoredAndRepeatedPaths(t *testing.T) {
+	tellStory(t, func(w *world) {
+		ann, bob := w.addServer("ann"), w.addServer("bob")
+		w.saveFiles(ann, "a.jpg 1.raw 2.raw key.pem site/index.html site/tls.pem")
+		w.saveFile(ann, ".p2pignore", "*.pem\n")
+		const line = "send a.jpg 1.raw 2.raw key.pem site site/tls.pem --exclude 1.raw 2.raw"
+
+		for answer, want := range map[string]string{
+			"":  "a.jpg site/index.html",
+			"y": "2.raw a.jpg key.pem site/index.html site/tls.pem tls.pem",
+		} {
+			typed := line
+			if answer == "y" {
+				typed = strings.Replace(line, " 2.raw", "", 1) // an offer can't have a name twice
+			}
+
+			c := w.begin(ann, nil, strings.Fields(typed)...)
+			w.awaitText(c, includeQuestion)
+			c.typeLine(answer)
+			w.expectDownload(bob, w.awaitText(c, `get it +p2pshare get (\S+)\s`), strings.Fields(want)...)
+		}
+	})
+}
+
+func TestPinAsksAboutIgnoredPaths(t *testing.T) {
+	for _, flags := range []string{"", " --sealed --recovery-file words"} {
+		tellStory(t, func(w *world) {
+			ann, nas := w.addServer("ann"), w.addServer("nas")
+			w.createGroup(ann, nas)
+			w.saveFiles(ann, "a.txt key.pem site/index.html site/tls.pem")
+			w.saveFile(ann, ".p2pignore", "*.pem\n")
+
+			// The pin of site would have tls.pem, because the ignore file is above that folder.
+			w.answerOnce(ann, "pin a.txt key.pem site site/tls.pem --replicas 2"+flags, includeQuestion, "", exitDone)
+			pins := w.expect(ann, exitDone, "pins", "a.txt")
+			w.refute(pins, ".pem")
+			w.refute(pins, "site")
+		})
+	}
+}
+
+func TestScriptKeepsSeveralPathsAndGetsOneWarning(t *testing.T) {
+	tellStory(t, func(w *world) {
+		ann, bob := w.addServer("ann"), w.addServer("bob")
+		w.saveFiles(ann, "pics/a.jpg pics/1.raw pics/2.raw key.pem")
+		w.saveFile(ann, ".p2pignore", "*.pem\n")
+
+		screen := w.expect(ann, exitDone, "add key.pem pics --exclude pics/1.raw pics/2.raw", "^warning: .*key.pem.*pics/2.raw")
+		if count := strings.Count(screen, "warning:"); count != 1 {
+			w.t.Errorf("there are %d warnings, want 1:\n%s", count, screen)
+		}
+
+		w.expectDownload(bob, "pics", "pics/2.raw", "pics/a.jpg")
+		w.expectDownload(bob, "key.pem", "key.pem")
+	})
+}

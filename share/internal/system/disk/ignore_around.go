@@ -1,0 +1,71 @@
+package disk
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// IgnoresAround applies to single paths the ignore files of the directories around them, shared or not. It remembers what it has
+// read, so that thousands of paths are cheap. It is not safe for concurrent use.
+type IgnoresAround struct {
+	outermost map[string]string // results of findOutermost
+	rules     map[string]*Rules // by their roots
+}
+
+// NewIgnoresAround returns a value that has read nothing yet.
+func NewIgnoresAround() *IgnoresAround {
+	return &IgnoresAround{outermost: map[string]string{}, rules: map[string]*Rules{}}
+}
+
+// Excludes reports whether the ignore files above an absolute path exclude it. It returns report.ErrIgnoreFile if that is unknown.
+func (x *IgnoresAround) Excludes(path string, isDir bool) (bool, error) {
+	dir := x.findOutermost(filepath.Dir(path))
+	if dir == "" || dir == path {
+		return false, nil
+	}
+
+	local, _ := filepath.Rel(dir, path) // dir is above path
+	return x.ExcludesFrom(dir, filepath.ToSlash(local), isDir)
+}
+
+// ExcludesFrom is like Excludes for the ignore files at and below dir, which are those that a walk of dir finds.
+func (x *IgnoresAround) ExcludesFrom(dir, local string, isDir bool) (bool, error) {
+	root, err := os.OpenRoot(dir) // it is not kept open, because there may be thousands
+	if err != nil {
+		return false, err
+	}
+	defer root.Close()
+
+	rules := x.rules[dir]
+	if rules == nil {
+		rules = NewRules(root, System{FoldCase: ignoresCase(dir)}, nil, func(report.Problem) {})
+		rules.Links = &KnownLinks{}
+		x.rules[dir] = rules
+	}
+
+	rules.SetRoot(root)
+	return rules.Excludes(local, isDir)
+}
+
+// findOutermost returns the outermost directory at or above dir that has an ignore file, or "". The search ends at a directory that
+// can't be listed, because Rules would find no ignore file below it.
+func (x *IgnoresAround) findOutermost(dir string) string {
+	found, isKnown := x.outermost[dir]
+	if isKnown {
+		return found
+	}
+
+	entries, err := listDirAbove(dir)
+	if parent := filepath.Dir(dir); err == nil && parent != dir {
+		found = x.findOutermost(parent)
+	}
+	if found == "" && slices.ContainsFunc(entries, IsIgnoreFile) {
+		found = dir
+	}
+
+	x.outermost[dir] = found
+	return found
+}
