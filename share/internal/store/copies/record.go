@@ -75,7 +75,7 @@ func (r Record) Equal(other Record) bool {
 }
 
 // Top is the path of the copy itself, whether it is a folder or a single file.
-const Top names.Path = "."
+const Top = "."
 
 // PathHash is the beginning of the SHA-256 of a path in a copy.
 type PathHash uint64

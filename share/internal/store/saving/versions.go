@@ -45,7 +45,7 @@ func (t *Tree) ListNoted(noted *Earlier) (copies.Versions, error) {
 func (t *Tree) MapToWhole() (copies.PathMap, error) {
 	paths := copies.PathMap{}
 	add := func(relative string) { paths.Add(names.Path(relative), names.Path(path.Join(string(t.sub), relative))) }
-	add(string(copies.Top))
+	add(copies.Top)
 
 	var dirs newDirs
 	for e, err := range t.listing.EntriesBelow(t.sub) {
