@@ -16,7 +16,8 @@ type Exclusions struct {
 	Patterns map[string][]string
 	// Effects has an element for each text. It is empty if a text is invalid, because Add and Sync then return an error.
 	Effects []ExclusionEffect
-	// HasEntries is true if any of the paths is a directory with entries, or is left out whole.
+	// HasEntries is true if any of the paths is a directory with entries, or is left out whole. Beside several paths, it is also true if a
+	// text names an existing entry, because some of the paths may be further matches of its wildcard.
 	HasEntries bool
 }
 
@@ -40,6 +41,9 @@ func ReadExclusions(ctx context.Context, texts, paths []string, workDir string) 
 		whole := slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return !disk.IsExcludedWhole(text, path, workDir) })
 		if len(whole) > 0 && len(whole) < len(paths) {
 			e.Effects[i] = ExclusionEffect{Whole: whole, Matches: true}
+			e.HasEntries = true
+		}
+		if len(paths) > 1 && disk.NamesEntry(text, workDir) {
 			e.HasEntries = true
 		}
 	}

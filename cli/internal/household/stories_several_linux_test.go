@@ -34,6 +34,17 @@ func TestUnquotedExcludeStaysOutOfAWatchedFolder(t *testing.T) {
 	})
 }
 
+func TestUnquotedExcludeBesideOnlyFilesIsQuestioned(t *testing.T) {
+	tellStory(t, func(w *world) {
+		ann := w.addServer("ann")
+		w.saveFiles(ann, "a.jpg b.jpg 1.raw 2.raw")
+
+		w.answerOnce(ann, "add a.jpg --exclude 1.raw 2.raw", `Continue all the same\?`, "", exitRefused)
+		w.refute(w.expect(ann, exitDone, "ls"), "raw")
+		w.refute(w.expect(ann, exitDone, "add a.jpg b.jpg --exclude *.raw"), "warning")
+	})
+}
+
 func TestSendAsksOnceAboutIgnoredAndRepeatedPaths(t *testing.T) {
 	tellStory(t, func(w *world) {
 		ann, bob := w.addServer("ann"), w.addServer("bob")
