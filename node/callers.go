@@ -30,7 +30,7 @@ const callerWait = 5 * time.Second
 // IsLocal reports whether a connected peer is on a private network or on this machine. Unlike ViaLAN, it is false for a
 // peer that has called through a port proxy. It may wait some seconds for a peer that has just connected.
 func (n *Node) IsLocal(p peer.ID) bool {
-	if n.lan.Load().Has(p) || n.callers.hasAskedByMulticast(p) {
+	if n.lan.Load().Has(p) || n.callers.askers.has(p) {
 		return true
 	}
 	return slices.ContainsFunc(n.host.Network().ConnsToPeer(p), func(c network.Conn) bool {
@@ -39,6 +39,13 @@ func (n *Node) IsLocal(p peer.ID) bool {
 		}
 		return c.Stat().Direction == network.DirOutbound || (!n.isRouter(c.RemoteMultiaddr()) && !n.callers.hasDialedPublicAddr(c))
 	})
+}
+
+// WasHeardByMulticast reports whether p can have found this peer without being given its address.
+//
+// It is for p2pshare itself, and may change.
+func (n *Node) WasHeardByMulticast(p peer.ID) bool {
+	return n.lan.Load().Has(p) || n.callers.heard.has(p)
 }
 
 // isRouter reports whether a has the address of a router that leads to the internet.
@@ -52,26 +59,33 @@ type privateCallers struct {
 	mu      sync.Mutex
 	public  map[network.Conn]bool // guarded by mu: for each identified connection, whether its caller has dialed a public address
 	changed Bell
-	askers  []peer.ID // guarded by mu: see recordAsker; the latest last
+
+	// A peer that runs for one command does not announce itself on the local network, so it is no neighbor.
+	heard  recentPeers // they have sent a multicast
+	askers recentPeers // they have asked on the local network for something that this peer has
 }
 
-// askersMax is how many peers that have asked by multicast are remembered.
-const askersMax = 256
+// recentPeersMax is how many peers a recentPeers remembers.
+const recentPeersMax = 256
 
-// recordAsker records that p has asked on the local network for something that this peer has. A peer that runs for one command
-// does not announce itself there, so it is no neighbor.
-func (cs *privateCallers) recordAsker(p peer.ID) {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	if !slices.Contains(cs.askers, p) {
-		cs.askers = append(cs.askers[max(0, len(cs.askers)+1-askersMax):], p)
+// recentPeers is a set that forgets its oldest entries. Its methods are safe for concurrent use.
+type recentPeers struct {
+	mu  sync.Mutex
+	ids []peer.ID // guarded by mu: the latest last
+}
+
+func (r *recentPeers) add(p peer.ID) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !slices.Contains(r.ids, p) {
+		r.ids = append(r.ids[max(0, len(r.ids)+1-recentPeersMax):], p)
 	}
 }
 
-func (cs *privateCallers) hasAskedByMulticast(p peer.ID) bool {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	return slices.Contains(cs.askers, p)
+func (r *recentPeers) has(p peer.ID) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Contains(r.ids, p)
 }
 
 // watchIdentify subscribes to the results of identify. The returned function records them until its context ends.

@@ -172,6 +172,13 @@ func (n *Node) Provide(ctx context.Context, key mh.Multihash, reach Reach) (sent
 	return n.dht.Provide(ctx, key, reach)
 }
 
+// WithoutServers returns a context in which Provide and PutValue leave out some servers of the DHT for private addresses.
+//
+// It is for p2pshare itself, and may change.
+func WithoutServers(ctx context.Context, isRefused func(peer.ID) bool) context.Context {
+	return kademlia.WithoutServers(ctx, isRefused)
+}
+
 // FindProviders asks both DHTs, and with Config.IPFS also the public IPFS DHT, for the providers of key. It
 // yields each peer once, as it is found, until the lookups are complete or ctx ends. An AddrInfo may have no
 // addresses; Connect then looks for them. It yields nothing if this peer is in no DHT, or alone in them.

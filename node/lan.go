@@ -96,6 +96,7 @@ func (n *Node) openLAN() *neighbors.Network {
 		Visitor:    n.cfg.Role == RoleVisitor,
 		Listens:    n.host.Network().ListenAddresses,
 		Match:      n.match,
+		Heard:      n.callers.heard.add,
 		Machine:    n.cfg.Machine,
 		Log:        n.log,
 	})
@@ -153,10 +154,17 @@ func (n *Node) Greet() { n.lan.Load().Greet() }
 // asks, and the first 8 bytes of a key's digest. It reports whether this peer provides such a key to the
 // asking peer. It must be fast and safe for concurrent use. Call HandleWant before Run.
 func (n *Node) HandleWant(fn func(asker peer.ID, prefix []byte) bool) {
-	n.match = func(asker peer.ID, prefix []byte) bool {
-		has := fn(asker, prefix)
+	n.HandleWantFrom(func(asker peer.ID, _ netip.Addr, prefix []byte) bool { return fn(asker, prefix) })
+}
+
+// HandleWantFrom is like HandleWant, but fn also gets the address from which the question has come.
+//
+// It is for p2pshare itself, and may change.
+func (n *Node) HandleWantFrom(fn func(asker peer.ID, from netip.Addr, prefix []byte) bool) {
+	n.match = func(asker peer.ID, from netip.Addr, prefix []byte) bool {
+		has := fn(asker, from, prefix)
 		if has {
-			n.callers.recordAsker(asker)
+			n.callers.askers.add(asker)
 		}
 		return has
 	}

@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/localnet"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
@@ -38,6 +40,46 @@ func (n *Node) Tunnels() []netip.Prefix {
 		return nil
 	}
 	return n.localNetworks.Tunnels()
+}
+
+// IsPrivateTunnel reports whether an entry of Tunnels can be part of a local network. A tailnet can't, and neither can a tunnel
+// with public addresses.
+//
+// It is for p2pshare itself, and may change.
+func IsPrivateTunnel(subnet netip.Prefix) bool { return localnet.IsPrivateTunnel(subnet) }
+
+// Route describes how this machine reaches an address.
+//
+// It is for p2pshare itself, and may change.
+type Route struct {
+	IsKnown  bool         // the system has revealed the interface
+	Tunnel   netip.Prefix // the entry of Node.Tunnels that leads to the address; invalid if no tunnel does
+	IsOnLink bool         // the address belongs to this machine, to a local network, or to the subnet of Tunnel
+}
+
+// RouteTo returns the route to an address. The result is at most a second old.
+//
+// It is for p2pshare itself, and may change.
+func (n *Node) RouteTo(addr netip.Addr) Route {
+	if n.cfg.Host != nil {
+		return Route{}
+	}
+	return Route(n.localNetworks.RouteTo(addr))
+}
+
+// ListLocalRoutes returns RouteTo for each connection to p that is ViaLAN.
+//
+// It is for p2pshare itself, and may change.
+func (n *Node) ListLocalRoutes(p peer.ID) (routes []Route) {
+	for _, c := range n.host.Network().ConnsToPeer(p) {
+		addr, ok := netaddr.IPOf(c.RemoteMultiaddr())
+		if !ok || netaddr.ViaConn(c) != ViaLAN {
+			continue
+		}
+		zone, _ := c.RemoteMultiaddr().ValueForProtocol(ma.P_IP6ZONE) // only a link-local address has one
+		routes = append(routes, n.RouteTo(addr.WithZone(zone)))
+	}
+	return routes
 }
 
 // WatchLocalNetworks yields LocalNetworks now and within seconds after each change, until ctx ends.

@@ -204,8 +204,8 @@ type Node struct {
 	autoRelay  *autorelay.AutoRelay // nil while this peer looks for no relays; set by New, or under joining
 
 	alias  atomic.Pointer[string]
-	lanErr atomic.Pointer[error]                   // why the local network could not be opened
-	match  func(asker peer.ID, prefix []byte) bool // answers questions from the local network; set by HandleWant; may be nil
+	lanErr atomic.Pointer[error]                  // why the local network could not be opened
+	match  func(peer.ID, netip.Addr, []byte) bool // answers questions from the local network; set by HandleWant; may be nil
 
 	listening    chan struct{} // closed when the listeners are open
 	listenedAt   time.Time     // when the listeners were opened; read it only after n.listening is closed

@@ -53,7 +53,7 @@ func (l *Library) HasLeft(a Area) bool { return l.terms.Now().HasLeft(a) }
 // It is for p2pshare itself, and may change.
 func AmbiguousSubnets(a Area) []netip.Prefix { return access.AmbiguousSubnets(a) }
 
-// TunnelsOf returns the subnets of the tunnels in which a share with Scope.LANOnly and this area is served.
+// TunnelsOf returns the subnets of the tunnels that count as local in an area.
 //
 // It is for p2pshare itself, and may change.
 func TunnelsOf(a Area) []netip.Prefix { return access.TunnelsOf(a) }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"net/netip"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -75,7 +76,7 @@ func TestSearchAnswersWithWhatTheAskerMaySee(t *testing.T) {
 		// The multicast request reveals no more.
 		for word, want := range map[string]bool{"public": true, "lan": true, "friend": tt.who.ID == friend.ID, "unlisted": false, "inside": false} {
 			d := names.WordDigest(word)
-			if got := l.server.Matches(tt.who.ID, d[:8]); got != want {
+			if got := l.server.Matches(tt.who.ID, netip.Addr{}, d[:8]); got != want {
 				t.Errorf("somebody asks for %q, and this peer has it: %v, want %v", word, got, want)
 			}
 		}

@@ -1,6 +1,7 @@
 package share
 
 import (
+	"net/netip"
 	"os"
 	"path/filepath"
 	"testing"
@@ -43,14 +44,14 @@ func TestScopesHoldOnTheLocalNetwork(t *testing.T) {
 		p, s := neighbor(t, port, "talk.mp4", []byte("talk"), AddOptions{Scope: test.scope})
 		digest := s.Name.Digest()
 		for _, prefix := range [][]byte{digest[:8], s.ID[:8]} {
-			if got := p.lib.server.Matches(stranger, prefix); got != test.stranger {
+			if got := p.lib.server.Matches(stranger, netip.Addr{}, prefix); got != test.stranger {
 				t.Errorf("%s: a stranger is told %v, want %v", name, got, test.stranger)
 			}
-			if got := p.lib.server.Matches(friend, prefix); got != test.friend {
+			if got := p.lib.server.Matches(friend, netip.Addr{}, prefix); got != test.friend {
 				t.Errorf("%s: the one it is for is told %v, want %v", name, got, test.friend)
 			}
 		}
-		if p.lib.server.Matches(friend, []byte("nothing ")) {
+		if p.lib.server.Matches(friend, netip.Addr{}, []byte("nothing ")) {
 			t.Errorf("%s: it matches what is not there", name)
 		}
 	}

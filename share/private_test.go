@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -62,7 +63,7 @@ func (l *Library) waysOut(t *testing.T, name names.Name, id content.ID, from acc
 		}
 	}
 	digest := name.Digest()
-	if from.Via == node.ViaLAN && (l.server.Matches(from.ID, digest[:]) || l.server.Matches(from.ID, id[:]) || l.server.Matches(from.ID, word[:])) {
+	if from.Via == node.ViaLAN && (l.server.Matches(from.ID, netip.Addr{}, digest[:]) || l.server.Matches(from.ID, netip.Addr{}, id[:]) || l.server.Matches(from.ID, netip.Addr{}, word[:])) {
 		ways = append(ways, "a call on the local network")
 	}
 	if err := l.opens(t, id, from); err == nil {

@@ -15,7 +15,6 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/finding"
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -53,15 +52,6 @@ func (t checkedTerms) chooseArea(scope share.Scope) share.Area {
 		return share.Area{}
 	}
 	return t.here
-}
-
-// listTunnels returns Added.Tunnels.
-func (s *Server) listTunnels(sh share.Share) []string {
-	if !sh.Scope.LANOnly {
-		return nil
-	}
-	hasStrangers := func(tunnel netip.Prefix) bool { return node.ViaIP(tunnel.Addr().Next()) != node.ViaLAN } // as with Tailscale
-	return s.formatSubnets(slices.DeleteFunc(share.TunnelsOf(sh.Area), hasStrangers))
 }
 
 // formatSubnets returns subnets for Added. It returns none if no other machine can call this peer.

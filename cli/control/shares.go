@@ -82,7 +82,7 @@ type Added struct {
 	GoesFar bool `json:"goes_far,omitempty"`
 	// the share is for this network, but this machine can't tell that from other networks with these subnets; left out: it can
 	AmbiguousSubnets []string `json:"ambiguous_subnets,omitempty"`
-	// the share is for the local network only, which includes the tunnels with these subnets, because they are up now
+	// the share is for this network, which includes the tunnels with these subnets, because they are up now
 	Tunnels []string `json:"tunnels,omitempty"`
 
 	Obstacles []api.Obstacle `json:"obstacles,omitempty"` // why fewer people can reach this peer than its settings allow
@@ -316,7 +316,7 @@ func (s *Server) describeAdded(ctx context.Context, sh share.Share, announced sh
 		GoesFar:          mayGoFar,
 		ViaBootstrap:     mayGoFar && s.cfg.Node.HasNearBootstrapPeer(),
 		AmbiguousSubnets: s.formatSubnets(share.AmbiguousSubnets(sh.Area)),
-		Tunnels:          s.listTunnels(sh),
+		Tunnels:          s.formatSubnets(share.TunnelsOf(sh.Area)),
 		WebLink:          s.links.ShareOnPage(sh, webPage),
 		Problems:         api.ProblemsOf(sh),
 		Obstacles:        s.findShareObstacles(ctx, sh, reach),

@@ -56,6 +56,28 @@ func (nw *Network) FarApart(n int, rtt time.Duration, loss float64) (hosts []str
 	return hosts
 }
 
+// TunnelEnd is a namespace, and the addresses of its tun device with their prefix lengths.
+type TunnelEnd struct {
+	Netns string
+	Addrs []string
+}
+
+// ConnectByTunnel gives two namespaces a tun device with the name dev, as a VPN does. The routes lead into it at both ends.
+func (nw *Network) ConnectByTunnel(dev string, a, b TunnelEnd, routes ...string) {
+	nw.T.Helper()
+	open := func(end TunnelEnd) *os.File {
+		device := nw.tunnel(end.Netns, dev, end.Addrs[0], "1500")
+		for _, addr := range end.Addrs[1:] {
+			nw.RunIn(end.Netns, "ip", "addr", "add", addr, "dev", dev)
+		}
+		for _, route := range routes {
+			nw.RunIn(end.Netns, "ip", "route", "add", route, "dev", dev)
+		}
+		return device
+	}
+	nw.connectTunnels(open(a), open(b), 0, 0, 0)
+}
+
 // connectRouters creates two namespaces, whose interfaces tun0 have the delay and the loss of a line.
 func (nw *Network) connectRouters(l Line) (here, there string) {
 	nw.T.Helper()

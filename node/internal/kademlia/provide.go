@@ -133,7 +133,7 @@ func (r *DHT) Provide(ctx context.Context, key mh.Multihash, reach Reach) (sent 
 			return ErrNoAddress // servers silently drop a record without addresses
 		}
 
-		return r.sendUnlessRepeated(ctx, d, outgoingRecord{
+		return r.sendRecord(ctx, d, outgoingRecord{
 			key:           string(key),
 			content:       addrs,
 			lookUpAndSend: func() error { return r.lookUpAndProvide(ctx, d, key) },

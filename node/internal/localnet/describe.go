@@ -57,17 +57,6 @@ func (sys system) isCable(name string, subnets []netip.Prefix) bool {
 	return true
 }
 
-func listTunnels(interfaces []netaddr.Interface) (subnets []netip.Prefix) {
-	for _, i := range interfaces {
-		isUp := i.Flags&(net.FlagUp|net.FlagLoopback) == net.FlagUp
-		isTunnel := i.Flags&net.FlagPointToPoint != 0 || i.Flags&net.FlagMulticast == 0 // Windows sets neither flag for one
-		if isUp && isTunnel {
-			subnets = append(subnets, subnetsOf(i)...)
-		}
-	}
-	return subnets
-}
-
 func isConnectedLAN(flags net.Flags) bool {
 	const needed = net.FlagUp | net.FlagRunning | net.FlagMulticast
 	return flags&needed == needed && flags&(net.FlagLoopback|net.FlagPointToPoint) == 0

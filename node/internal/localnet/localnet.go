@@ -4,7 +4,8 @@
 // new IP address, and on both the Wi-Fi and the cable of one home. They guard against accidents only: a person who has been
 // in the network can give another router the same address.
 //
-// Begin with Finder.Networks. The files routers_*.go read the tables of each system.
+// Begin with Finder.Networks. The files routers_*.go read the tables of each system. tunnels.go finds out whether an address is
+// behind a VPN.
 package localnet
 
 import (
@@ -68,6 +69,9 @@ type Finder struct {
 	foundAt  time.Time
 	asked    []netip.Addr // the routers that were asked last
 	askedAt  time.Time
+
+	interfaces []netaddr.Interface
+	routes     map[netip.Addr]Route // the results of RouteTo since the last look
 }
 
 // Networks returns the local networks that the machine is on, without those of tunnels and containers. The caller must not
@@ -120,6 +124,8 @@ type linkHistory struct {
 
 func (f *Finder) recordLook(interfaces []netaddr.Interface, sys system, now time.Time) {
 	earlier := f.links
+	f.interfaces = interfaces
+	f.routes = map[netip.Addr]Route{}
 	f.tunnels = listTunnels(interfaces)
 	f.networks = nil
 	f.links = map[linkKey]linkHistory{}

@@ -85,17 +85,3 @@ func TestQuietRouterIsAwaitedAndThenRemembered(t *testing.T) {
 		}
 	}
 }
-
-func TestTunnelsAreKnownByTheirFlags(t *testing.T) {
-	got := fmt.Sprint(listTunnels([]netaddr.Interface{
-		link(1, "lo", net.FlagUp|net.FlagLoopback, "127.0.0.1/8"),
-		link(2, "eth0", lan, "10.2.0.2/24"),
-		link(3, "tun0", lan|net.FlagPointToPoint, "10.3.0.2/24"),
-		link(4, "Wintun", net.FlagUp, "10.4.0.2/32"),
-		link(5, "down", net.FlagPointToPoint, "10.5.0.2/24"),
-		link(6, "utun0", lan|net.FlagPointToPoint, "fe80::1/64"),
-	}))
-	if want := "[10.3.0.0/24 10.4.0.2/32]"; got != want {
-		t.Errorf("the tunnels are %s, want %s", got, want)
-	}
-}

@@ -242,7 +242,7 @@ func TestAnswersDoNotAmplify(t *testing.T) {
 	t.Parallel()
 	port := lanPort(t)
 	victim := join(t, port, Config{Alias: CutAlias("a name that is as long as a name of a computer may be, sixty-four"),
-		Match: func(peer.ID, []byte) bool { return true }})
+		Match: func(peer.ID, netip.Addr, []byte) bool { return true }})
 	eve := newAttacker(t, port)
 	small, err := presence{Type: presenceHello, Boot: 1, N: 1, Ask: "1"}.seal(eve.key)
 	if err != nil {

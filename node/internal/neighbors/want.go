@@ -162,5 +162,5 @@ func (l *Network) providedKeyPrefixes(h message) []keyPrefix {
 	if match == nil || !l.isAnnouncing() {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(h.Want), func(p keyPrefix) bool { return !match(h.sender, p[:]) })
+	return slices.DeleteFunc(slices.Clone(h.Want), func(p keyPrefix) bool { return !match(h.sender, h.from.Addr().Unmap(), p[:]) })
 }

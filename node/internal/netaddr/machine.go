@@ -80,15 +80,18 @@ func routeTo(ip net.IP) (gateway, source netip.Addr) {
 	return gateway.Unmap(), source.Unmap()
 }
 
-// findSourceIPv6 returns the address from which packets to the internet leave, or the zero Addr. The routing table does not
-// know it, because the system prefers a temporary address (RFC 6724). To connect a UDP socket sends nothing.
-func findSourceIPv6() netip.Addr {
-	conn, err := net.DialUDP("udp6", nil, &net.UDPAddr{IP: somePublicIPv6, Port: 9})
+// findSourceIPv6 returns the address from which packets to the internet leave, or the zero Addr.
+func findSourceIPv6() netip.Addr { return findSource(netip.AddrFrom16([16]byte(somePublicIPv6))) }
+
+// findSource returns the address from which packets to another one leave, or the zero Addr. The routing table is not enough,
+// because Android hides it, and the system prefers a temporary address (RFC 6724). To connect a UDP socket sends nothing.
+func findSource(to netip.Addr) netip.Addr {
+	conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(to, 9)))
 	if err != nil {
 		return netip.Addr{}
 	}
 	defer conn.Close()
-	return conn.LocalAddr().(*net.UDPAddr).AddrPort().Addr()
+	return conn.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
 }
 
 var containerNames = []string{"docker", "br-", "veth", "virbr", "podman", "cni", "flannel", "cali", "lxcbr", "lxdbr", "incusbr", "vmnet", "vboxnet", "vEthernet (WSL", "vEthernet (Default Switch"}

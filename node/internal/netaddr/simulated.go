@@ -47,6 +47,15 @@ func GatewaysOf(m Machine) []netip.Addr {
 	return nil
 }
 
+// FindSourceOf returns the address from which a machine sends to another address, or the zero Addr. It sends nothing.
+func FindSourceOf(m Machine, to netip.Addr) netip.Addr {
+	if m == nil {
+		return findSource(to)
+	}
+	_, own := m.Interface()
+	return own.Addr()
+}
+
 // OnNetworkOf is OnOwnNetwork for a machine.
 func OnNetworkOf(m Machine, a netip.Addr) bool {
 	if m == nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/share/internal/store/access"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/report"
 	"golang.org/x/sync/errgroup"
@@ -185,7 +186,7 @@ func (pb *Publisher) provideAndPutRecord(ctx context.Context, k Keys) (sent int,
 	g, ctx := errgroup.WithContext(ctx)
 	for i, key := range k.First {
 		g.Go(func() error {
-			n, err := pb.Node.Provide(ctx, key, k.Reach)
+			n, err := pb.Node.Provide(access.LimitAnnouncements(ctx, pb.Node, k.area), key, k.Reach)
 			counts[i] = n
 			return err
 		})

@@ -26,6 +26,7 @@ type Keys struct {
 	share catalog.Key
 	id    content.ID
 	scope report.Scope
+	area  report.Area
 }
 
 // KeysOf returns the keys of a share, or none if it is not announced. Keys.Files has only the largest files of a directory.
@@ -66,6 +67,7 @@ func (pb *Publisher) keysWithoutDirFiles(r catalog.Record) (k Keys, err error) {
 		share:     r.Key,
 		id:        r.ID,
 		scope:     r.Scope,
+		area:      r.Area,
 	}
 	k.Pairs = r.SweptPairs()
 	k.Words, err = pb.Catalog.WordKeysOf(r)

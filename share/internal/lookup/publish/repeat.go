@@ -79,7 +79,7 @@ func (pb *Publisher) repeatRecords(ctx context.Context) error {
 		case records < recordsMax:
 			records++
 			one, cancel := context.WithTimeout(ctx, announceMax)
-			pb.putNameRecord(one, Keys{record: pb.nameRecordForShare(r), Reach: r.Reach()})
+			pb.putNameRecord(one, Keys{record: pb.nameRecordForShare(r), Reach: r.Reach(), area: r.Area})
 			cancel()
 		}
 	}

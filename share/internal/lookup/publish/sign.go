@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/p2pshare/p2pshare/share/internal/store/access"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/manifest"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -295,7 +296,7 @@ func (pb *Publisher) putNameRecord(ctx context.Context, k Keys) {
 	if k.record == nil {
 		return
 	}
-	_, err := pb.Node.PutValue(ctx, k.record.key, k.record.value, k.Reach)
+	_, err := pb.Node.PutValue(access.LimitAnnouncements(ctx, pb.Node, k.area), k.record.key, k.record.value, k.Reach)
 	if err != nil && ctx.Err() == nil {
 		pb.Log.Debug("publishing a name failed", "err", err)
 	}

@@ -20,6 +20,7 @@ import (
 type pendingWithdrawal struct {
 	Envelope node.Envelope `json:"envelope"`
 	LANOnly  bool          `json:"lan_only,omitempty"`
+	Area     report.Area   `json:"area,omitzero"` // of the share; a withdrawal has its name, so it stays out of the same tunnels
 
 	manifest.Withdrawal `json:"-"` // the content of Envelope
 }
@@ -54,6 +55,9 @@ func (pb *Publisher) decideWithdrawal(changed catalog.Record, live iter.Seq2[cat
 		return recorded, nil
 	}
 	p := pendingWithdrawal{LANOnly: changed.Scope.LANOnly && (!known || old.LANOnly)}
+	if p.LANOnly {
+		p.Area = changed.Area
+	}
 	m := report.Manifest{Name: changed.Name, Publisher: changed.Envelope.Sender, Seq: max(changed.Seq, old.Seq), Expires: changed.Expires}
 	p.Envelope, err = manifest.Withdraw(m, pb.Node.Key(), time.Now())
 	if err != nil {
@@ -119,7 +123,7 @@ func (pb *Publisher) putWithdrawals(ctx context.Context) error {
 			reach = node.ReachLAN
 		}
 		one, cancel := context.WithTimeout(ctx, announceMax)
-		pb.putNameRecord(one, Keys{Reach: reach, record: &nameRecord{manifest.Key(p.Publisher, p.Name.Digest()), p.Envelope.Encode()}})
+		pb.putNameRecord(one, Keys{Reach: reach, area: p.Area, record: &nameRecord{manifest.Key(p.Publisher, p.Name.Digest()), p.Envelope.Encode()}})
 		cancel()
 	}
 	return nil

@@ -14,6 +14,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"net/netip"
 	"os"
 	"slices"
 	"sync/atomic"
@@ -165,11 +166,11 @@ func (s *Server) openForPeer(ctx context.Context, id content.ID, found catalog.H
 
 // Matches answers a neighbor's request on the local network. It reports whether the shares that the neighbor
 // may know of include a name, word or file whose digest begins with prefix.
-func (s *Server) Matches(who peer.ID, prefix []byte) bool {
+func (s *Server) Matches(who peer.ID, from netip.Addr, prefix []byte) bool {
 	if s.Book.Blocked(who, content.ID{}) {
 		return false
 	}
-	allow := s.Access.NeighborAsker(who).ByID().Allows
+	allow := s.Access.NeighborAskerAt(who, from).ByID().Allows
 	found, err := s.Catalog.HasDigestPrefix(prefix, allow)
 	if err == nil && !found && !s.Visitor {
 		found, err = s.Catalog.Replicas.StoresPrefix(prefix)

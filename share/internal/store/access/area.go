@@ -108,17 +108,6 @@ func (s Situation) AreaHere() report.Area {
 // includes every network that has one of them.
 func AmbiguousSubnets(a report.Area) []netip.Prefix { return listSubnets(a.Networks, subnetLabel) }
 
-// TunnelsOf returns the subnets of the tunnels that count as local in an area.
-func TunnelsOf(a report.Area) []netip.Prefix { return listSubnets(a.Networks, tunnelLabel) }
-
-// AddTunnels returns an area in which these tunnels count as local.
-func AddTunnels(a report.Area, tunnels []netip.Prefix) report.Area {
-	for _, subnet := range tunnels {
-		a.Networks += " " + tunnelLabel + subnet.String()
-	}
-	return a
-}
-
 // isOutside reports whether a share with an area must not be served in a network.
 func isOutside(a report.Area, n node.LocalNetwork) bool {
 	_, isReported := a.Around()
@@ -203,34 +192,6 @@ func (s Situation) networksAround(addr netip.Addr) (around []node.LocalNetwork) 
 func (s Situation) isInArea(a report.Area, addr netip.Addr) bool {
 	s.Networks = s.networksAround(addr)
 	return addr.IsLoopback() || (len(s.Networks) > 0 && len(s.networksOutside(a)) == 0)
-}
-
-// isClearOfTunnels reports whether an address can't be behind a tunnel that an area lacks. A tunnel may lead to any address,
-// so the narrowest subnet around it must be that of a local network, or of a tunnel of the area.
-func (s Situation) isClearOfTunnels(a report.Area, tunnels []netip.Prefix, addr netip.Addr) bool {
-	var local, foreign []netip.Prefix
-	for _, subnet := range tunnels {
-		if slices.Contains(TunnelsOf(a), subnet) {
-			local = append(local, subnet)
-		} else {
-			foreign = append(foreign, subnet)
-		}
-	}
-	for _, n := range s.Networks {
-		local = append(local, n.Subnets...)
-	}
-	return len(foreign) == 0 || addr.IsLoopback() || longestMatch(local, addr) > longestMatch(foreign, addr)
-}
-
-// longestMatch returns the prefix length of the narrowest subnet that contains an address, or -1.
-func longestMatch(subnets []netip.Prefix, addr netip.Addr) int {
-	bits := -1
-	for _, subnet := range subnets {
-		if subnet.Contains(addr) {
-			bits = max(bits, subnet.Bits())
-		}
-	}
-	return bits
 }
 
 // areaAround returns the area of the local network that contains an address of this machine, or else AreaHere.

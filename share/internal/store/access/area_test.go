@@ -150,40 +150,6 @@ func TestShareTakesOnlyItsFirstNetwork(t *testing.T) {
 	}
 }
 
-func TestLaterTunnelGetsNoLANOnlyShare(t *testing.T) {
-	t.Parallel()
-	const vpn = "10.8.0.0/24"
-	terms := NewTerms(Situation{}, nil, func() bool { return false }, func() []node.LocalNetwork { return on(home).Networks })
-	for name, c := range map[string]struct {
-		atAdd, now, from string
-		want             bool
-	}{
-		"the other end":                    {"", vpn, "10.8.0.1", false},
-		"an office behind it":              {"", vpn, "10.20.0.5", false},
-		"another subnet, without a tunnel": {"", "", "10.20.0.5", true},
-		"a housemate":                      {"", vpn, "192.168.1.7", true},
-		"this machine":                     {"", vpn, "127.0.0.1", true},
-		"a housemate, and a wide tunnel":   {"", "192.168.0.0/16", "192.168.1.7", true},
-		"a tunnel with the home's subnet":  {"", "192.168.1.0/24", "192.168.1.7", false},
-		"it was up before":                 {vpn, vpn, "10.20.0.5", true},
-		"the earlier of two":               {vpn, vpn + " 10.9.0.0/24", "10.8.0.1", true},
-		"the earlier one is down":          {vpn, "10.9.0.0/24", "10.8.0.1", false},
-	} {
-		a := Asker{ID: "eve", Via: node.ViaLAN, terms: terms}
-		a.addrs = func() []netip.Addr { return []netip.Addr{netip.MustParseAddr(c.from)} }
-		a.tunnels = func() []netip.Prefix { return subnets(c.now) }
-		r := addedIn(on(home))
-		r.Area = AddTunnels(r.Area, subnets(c.atAdd))
-		if !a.Allows(r) {
-			t.Errorf("%s: a share for everybody is refused", name)
-		}
-		r.Scope.LANOnly = true
-		if a.Allows(r) != c.want || a.AllowsListed(r.Share) != c.want {
-			t.Errorf("%s: Allows = %v, AllowsListed = %v, want %v", name, a.Allows(r), a.AllowsListed(r.Share), c.want)
-		}
-	}
-}
-
 func TestOnlyTheAreaGetsAShareOrItsCopy(t *testing.T) {
 	t.Parallel()
 	own := addedIn(on(home))

@@ -23,14 +23,18 @@ type Asker struct {
 	isProxied func() bool // the connection seems local, but comes through a port proxy
 	isMember  func() bool // the peer is in a group with this one
 	wasCalled func() bool // this peer has dialled it, or a relay has brought the two together
+	wasHeard  func() bool // it can have found this peer by multicast
 
 	// addrs returns the IP addresses of the peer's connections. It is nil for a question by multicast.
 	addrs func() []netip.Addr
-	// tunnels returns the subnets of this machine's tunnels. It is nil for a question by multicast.
+	// tunnels returns the subnets of this machine's tunnels, and routes the routes to the peer's private addresses. Both are nil
+	// for an imagined neighbor.
 	tunnels func() []netip.Prefix
+	routes  func() []node.Route
 
-	terms   *Terms // may be nil
-	knowsID bool   // see ByID
+	terms      *Terms // may be nil
+	knowsID    bool   // see ByID
+	isBrowsing bool   // see Browsing
 }
 
 // Asker returns the asker for a request that has arrived over a connection.
@@ -41,8 +45,10 @@ func (ru *Rules) Asker(p peer.ID, via node.Via) Asker {
 	a.isProxied = sync.OnceValue(func() bool { return !ru.Node.IsLocal(p) })
 	a.isMember = sync.OnceValue(func() bool { return ru.IsMember != nil && ru.IsMember(p) })
 	a.wasCalled = sync.OnceValue(func() bool { return ru.wasCalled(p) })
+	a.wasHeard = sync.OnceValue(func() bool { return ru.Node.WasHeardByMulticast(p) })
 	a.addrs = sync.OnceValue(func() []netip.Addr { return ru.listAddrs(p) })
 	a.tunnels = ru.Node.Tunnels
+	a.routes = sync.OnceValue(func() []node.Route { return ru.Node.ListLocalRoutes(p) })
 	return a
 }
 
@@ -61,15 +67,30 @@ func (ru *Rules) listAddrs(p peer.ID) (all []netip.Addr) {
 	return all
 }
 
-// NeighborAsker returns the asker for a request that has arrived by multicast.
+// NeighborAsker returns an asker that is on the local network, and behind no tunnel.
 func (ru *Rules) NeighborAsker(p peer.ID) Asker {
 	return Asker{ID: p, Via: node.ViaLAN, terms: ru.Terms}
+}
+
+// NeighborAskerAt returns the asker for a request that has arrived by multicast. Some tunnels carry multicast.
+func (ru *Rules) NeighborAskerAt(p peer.ID, from netip.Addr) Asker {
+	a := ru.NeighborAsker(p).Browsing()
+	a.wasHeard = func() bool { return true }
+	a.tunnels = ru.Node.Tunnels
+	a.routes = sync.OnceValue(func() []node.Route { return []node.Route{ru.Node.RouteTo(from)} })
+	return a
 }
 
 // ByID returns the asker for a request that names a content ID. The members of this peer's groups get answers to such
 // requests even for a paused or stopped share, because they copy pinned files from shares.
 func (a Asker) ByID() Asker {
 	a.knowsID = true
+	return a
+}
+
+// Browsing returns the asker for a request that a peer sends to all its neighbors, such as a list or a search.
+func (a Asker) Browsing() Asker {
+	a.isBrowsing = true
 	return a
 }
 
@@ -92,7 +113,7 @@ func (a Asker) ScopeToTell(r catalog.Record) *report.Scope {
 	scope := r.ScopeOfCopies()
 	switch {
 	case r.Area.IsZero():
-	case a.isLocal():
+	case a.isLocalFor(r.Share):
 		scope.Bounds.Area = report.AreaAround(a.addrIn(a.terms.Now(), r.Area))
 	default:
 		scope.Bounds.Area = report.AreaElsewhere
@@ -112,43 +133,42 @@ func (a Asker) isInScope(s report.Scope) bool {
 
 func (a Asker) isServed(r catalog.Record) bool {
 	now := a.terms.Now().forRecord(r)
-	if r.Scope.LANOnly && a.mayUseForeignTunnel(now, r.Area) {
+	if r.Scope.LANOnly && a.isInOtherTunnel(r.Share) {
 		return false
 	}
 
 	mayBePinned := !r.Scope.LANOnly && a.mayCopyPins() // pin refuses a share for the local network
 	switch now.JudgeRecord(r) {
 	case report.StandingServed:
-		return r.Area.IsZero() || a.mayHaveAddress() || mayBePinned
+		return r.Area.IsZero() || a.mayHaveAddress(r.Share) || mayBePinned
 	case report.StandingNearby:
-		return (a.isLocal() && a.isIn(now, r.Area) && !a.isInLaterTunnel(now, r)) || mayBePinned
+		return (a.isLocalFor(r.Share) && a.isIn(now, r.Area)) || mayBePinned
 	case report.StandingPaused, report.StandingStopped, report.StandingResting:
 		return mayBePinned
 	}
 	return false
 }
 
-// mayUseForeignTunnel reports whether the asker may be behind a tunnel that an area lacks.
-func (a Asker) mayUseForeignTunnel(now Situation, area report.Area) bool {
-	if a.tunnels == nil || area.IsZero() {
-		return false
-	}
-	tunnels := a.tunnels()
-	isClear := func(addr netip.Addr) bool { return now.isClearOfTunnels(area, tunnels, addr) }
-	return len(tunnels) > 0 && !slices.ContainsFunc(a.addrs(), isClear)
-}
+// isLocalFor reports whether the asker is local, and not behind a tunnel that the area of a share lacks.
+func (a Asker) isLocalFor(s report.Share) bool { return a.isLocal() && !a.isInOtherTunnel(s) }
 
-// isInLaterTunnel reports whether the asker has an address of a tunnel that was not up when the user added a share.
-func (a Asker) isInLaterTunnel(now Situation, r catalog.Record) bool {
-	if !r.Own || !a.mayUseForeignTunnel(now, r.Area) {
-		return false
-	}
-	return slices.ContainsFunc(a.addrs(), func(addr netip.Addr) bool { return longestMatch(a.tunnels(), addr) >= 0 })
+func (a Asker) isInOtherTunnel(s report.Share) bool {
+	return a.tunnels != nil && !s.Area.IsZero() && isBehindOtherTunnel(s, a.tunnels(), a.routes)
 }
 
 // mayHaveAddress reports whether the asker is near, or may have been given this peer's address by its user. A far peer that this
-// one has dialled, for example for a link, was not.
-func (a Asker) mayHaveAddress() bool { return a.Via == node.ViaLAN || !isTrue(a.wasCalled) }
+// one has dialled, for example for a link, was not. Neither was a peer in another tunnel that browses its neighbors.
+func (a Asker) mayHaveAddress(s report.Share) bool {
+	if a.Via != node.ViaLAN {
+		return !isTrue(a.wasCalled)
+	}
+	if !a.isInOtherTunnel(s) {
+		return true
+	}
+
+	needsNoAddress := a.isBrowsing && isTrue(a.wasHeard)
+	return !needsNoAddress && !isTrue(a.wasCalled)
+}
 
 // isIn reports whether the asker is in an area. That is in doubt only while this peer is also on a network outside it.
 func (a Asker) isIn(now Situation, area report.Area) bool {

@@ -2,7 +2,6 @@ package access
 
 import (
 	"fmt"
-	"net/netip"
 	"testing"
 
 	"github.com/p2pshare/p2pshare/node"
@@ -33,29 +32,6 @@ func TestRefusedSubnetsAreThoseOfAllows(t *testing.T) {
 		share := report.Share{Scope: report.Scope{LANOnly: c.lanOnly}, Area: terms.Now().AreaHere()}
 		if got := fmt.Sprint(terms.ListRefusedSubnets(share)); got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
-		}
-	}
-}
-
-func TestJoiningOverALaterTunnelKeepsAShareAtHome(t *testing.T) {
-	t.Parallel()
-	const vpn = "10.8.0.0/24"
-	terms := NewTerms(Situation{}, nil, func() bool { return true }, func() []node.LocalNetwork { return []node.LocalNetwork{home} })
-
-	for name, c := range map[string]struct {
-		label, asker string
-		want         bool
-	}{
-		"a device in the VPN":          {homeLabel, "10.8.0.7", false},
-		"the VPN was up before":        {homeLabel + " tunnel=" + vpn, "10.8.0.7", true},
-		"a housemate":                  {homeLabel, "192.168.1.7", true},
-		"another subnet of the office": {homeLabel, "10.20.0.5", true},
-	} {
-		a := Asker{Via: node.ViaLAN, terms: terms}
-		a.addrs = func() []netip.Addr { return []netip.Addr{netip.MustParseAddr(c.asker)} }
-		a.tunnels = func() []netip.Prefix { return subnets(vpn) }
-		if got := a.Allows(stored(c.label, "")); got != c.want {
-			t.Errorf("%s: Allows = %v, want %v", name, got, c.want)
 		}
 	}
 }

@@ -99,7 +99,7 @@ func (ru *Rules) findFolderSwarm(folder string, from Asker) (key string, ok bool
 
 // findShareSwarm returns the swarm of a share that the asker may download.
 func (ru *Rules) findShareSwarm(r catalog.Record, from Asker) (key string, ok bool) {
-	isOutsideArea := !r.Area.IsZero() && !from.isLocal()
+	isOutsideArea := !r.Area.IsZero() && !from.isLocalFor(r.Share)
 	maySeed := r.Scope.To == "" && !isOutsideArea
 	if !maySeed || ru.IsBlocked(r.ID) || ru.WithholdsListing(r, from) {
 		return "", false

@@ -1,0 +1,135 @@
+package e2e
+
+import (
+	"net/netip"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/p2pshare/p2pshare/cli/e2e/lab"
+)
+
+// tunnelKind describes a VPN between Ann and Bob.
+type tunnelKind struct {
+	ann, bob, routes string // lists with spaces between their entries
+	at               int    // which of the addresses are called
+	named            string // the subnet that add names; empty if the tunnel never counts
+}
+
+const (
+	annInTailnet  = "100.90.0.1/32 fd7a:115c:a1e0::1/128"
+	bobInTailnet  = "100.90.0.2/32 fd7a:115c:a1e0::2/128"
+	tailnetRoutes = "100.64.0.0/10 fd7a:115c:a1e0::/48"
+)
+
+var tunnelKinds = map[string]tunnelKind{
+	"IPv4 subnet":  {"10.8.0.1/24", "10.8.0.2/24", "", 0, "10.8.0.0/24"},
+	"IPv4 address": {"10.8.0.1/32", "10.8.0.2/32", "10.8.0.0/24", 0, "10.8.0.1/32"},
+	"IPv6 subnet":  {"fd08::1/64", "fd08::2/64", "", 0, "fd08::/64"},
+	"IPv6 address": {"fd08::1/128", "fd08::2/128", "fd08::/64", 0, "fd08::1/128"},
+	"tailnet IPv4": {annInTailnet, bobInTailnet, tailnetRoutes, 0, ""},
+	"tailnet IPv6": {annInTailnet, bobInTailnet, tailnetRoutes, 1, ""},
+}
+
+// connect creates the tunnel, and returns the addresses of port 4001 at its ends.
+func (k tunnelKind) connect(nw *lab.Network, ann, bob shellUser) (annAt, bobAt string) {
+	a := lab.TunnelEnd{Netns: ann.Netns, Addrs: strings.Fields(k.ann)}
+	b := lab.TunnelEnd{Netns: bob.Netns, Addrs: strings.Fields(k.bob)}
+	nw.ConnectByTunnel("tun0", a, b, strings.Fields(k.routes)...)
+	return at4001(netip.MustParsePrefix(a.Addrs[k.at]).Addr()), at4001(netip.MustParsePrefix(b.Addrs[k.at]).Addr())
+}
+
+func TestSharesStayOutOfALaterTunnel(t *testing.T) {
+	t.Parallel()
+	for name, kind := range tunnelKinds {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			nw := lab.NewNetwork(t)
+			hosts := nw.LAN(2)
+			ann, cat := newShellUser(t, hosts[0]), newShellUser(t, hosts[1])
+			bob := newShellUser(t, nw.Host("bob"))
+
+			catsDaemon := cat.Serve(t, "daemon")
+			daemon := ann.Serve(t, "daemon")
+			annsID := daemon.ID()
+			cat.typeLine(0, "echo 1 >home-copy; p2pshare add home-copy")
+			ann.typeLine(0, "echo 2 >home-plain; echo 3 >home-local; p2pshare add home-plain && p2pshare add --lan-only home-local && p2pshare get home-copy")
+			catsDaemon.End(t, os.Interrupt)
+			daemon.End(t, os.Interrupt)
+
+			annAt, bobAt := kind.connect(nw, ann, bob)
+			server := newShellUser(t, bob.Netns)
+			server.Serve(t, "bootstrap", "--listen", "4001")
+			ann.Env = []string{"P2PSHARE_BOOTSTRAP=" + bobAt}
+			bob.Env = ann.Env
+			ann.Serve(t, "daemon", "--listen", "4001")
+			ann.typeLine(0, "echo 4 >home-open; p2pshare add home-open")
+
+			bob.typeLine(0, "p2pshare get home-open --peer "+annAt)
+			for _, name := range []string{"home-plain", "home-local", "home-copy"} {
+				bob.typeLine(0, "! p2pshare get "+name+" --peer "+annAt)
+			}
+			for _, line := range []string{"ls " + annsID, "find home"} {
+				screen := bob.expect(0, "p2pshare "+line+" --peer "+annAt, "home-open")
+				if strings.Contains(screen, "home-plain") || strings.Contains(screen, "home-local") {
+					t.Errorf("%s shows Bob the shares of Ann's home:\n%s", line, screen)
+				}
+			}
+			newShellUser(t, cat.Netns).typeLine(0, "p2pshare get home-plain && p2pshare get home-local && p2pshare get home-copy")
+
+			// The bootstrap peer stores the records of names, and its user can read them.
+			const listNames = `grep -rhaoP '"content":"\K[^"]+' "$P2PSHARE_HOME/dht" | base64 -d`
+			if stored := server.awaitScreen(listNames, "home-open"); strings.Contains(stored, "home-plain") || strings.Contains(stored, "home-local") {
+				t.Errorf("the bootstrap peer in the tunnel has these names:\n%s", stored)
+			}
+		})
+	}
+}
+
+func TestTunnelWithMulticastRevealsNoShare(t *testing.T) {
+	t.Parallel()
+	nw := lab.NewNetwork(t)
+	ann, bob := newShellUser(t, nw.LAN(1)[0]), newShellUser(t, nw.Host("bob"))
+	daemon := ann.Serve(t, "daemon")
+	ann.typeLine(0, "echo 1 >notes-early; p2pshare add notes-early")
+	daemon.End(t, os.Interrupt)
+
+	annAt, _ := tunnelKinds["IPv4 subnet"].connect(nw, ann, bob)
+	ann.Serve(t, "daemon", "--listen", "4001")
+	ann.typeLine(0, "echo 2 >notes-late; p2pshare add notes-late")
+
+	for _, line := range []string{"p2pshare lan", "p2pshare find notes"} {
+		if screen := bob.expect(0, line, "notes-late"); strings.Contains(screen, "notes-early") {
+			t.Errorf("%s shows a share that is older than the tunnel:\n%s", line, screen)
+		}
+	}
+	bob.typeLine(0, "! p2pshare get notes-early")
+	bob.typeLine(0, "p2pshare get notes-early --peer "+annAt)
+}
+
+func TestAddNamesTheTunnelsThatCount(t *testing.T) {
+	t.Parallel()
+	for name, kind := range tunnelKinds {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			nw := lab.NewNetwork(t)
+			ann, bob := newShellUser(t, nw.LAN(1)[0]), newShellUser(t, nw.Host("bob"))
+			annAt, _ := kind.connect(nw, ann, bob)
+			ann.Serve(t, "daemon", "--listen", "4001")
+
+			for _, line := range []string{"echo 1 >plain; p2pshare add plain", "echo 2 >local; p2pshare add --lan-only local"} {
+				_, note, _ := strings.Cut(ann.typeLine(0, line), "tunnel is up (")
+				if named, _, _ := strings.Cut(note, ")"); named != kind.named {
+					t.Errorf("%s names the tunnels %q, want %q", line, named, kind.named)
+				}
+			}
+
+			wantCode := 0
+			if kind.named == "" {
+				wantCode = 3
+			}
+			bob.typeLine(0, "p2pshare get plain --peer "+annAt)
+			bob.typeLine(wantCode, "p2pshare get local --peer "+annAt)
+		})
+	}
+}

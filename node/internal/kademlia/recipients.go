@@ -1,0 +1,32 @@
+package kademlia
+
+import (
+	"context"
+	"slices"
+
+	dht "github.com/libp2p/go-libp2p-kad-dht"
+	"github.com/libp2p/go-libp2p/core/peer"
+)
+
+type refusalKey struct{}
+
+// WithoutServers is documented in package node.
+func WithoutServers(ctx context.Context, isRefused func(peer.ID) bool) context.Context {
+	return context.WithValue(ctx, refusalKey{}, isRefused)
+}
+
+// sendRecord sends a record to the servers of d that ctx allows.
+func (r *DHT) sendRecord(ctx context.Context, d *dht.IpfsDHT, o outgoingRecord) error {
+	isRefused, isLimited := ctx.Value(refusalKey{}).(func(peer.ID) bool)
+	if !isLimited || d != r.Dual.LAN || !slices.ContainsFunc(d.RoutingTable().ListPeers(), isRefused) {
+		return r.sendUnlessRepeated(ctx, d, o)
+	}
+
+	// kad-dht would send the record to all of these servers. It would also keep it here, where each of them can ask for it.
+	closest, err := d.GetClosestPeers(ctx, o.key)
+	if err != nil {
+		return err
+	}
+	sendToServers(d, slices.DeleteFunc(closest, isRefused), o.sendTo)
+	return ctx.Err() // like kad-dht, which does not report the failure of a server
+}
