@@ -69,7 +69,7 @@ func TestChoosePathsAsksOnlyAboutDoubtfulOnes(t *testing.T) {
 		{"two names after --exclude", ". v1", "drafts", nil, true, ".[drafts /v1]"},
 		{"--exclude seen from the folder", "v1 v1/key", "tls.pem", nil, true, "v1[tls.pem /key]"},
 		{"two wildcards", "a.jpg 1.raw 2.raw 2.raw", "1.raw", nil, true, "a.jpg"},
-		{"link to a repeated path", "a.jpg best 2.raw 2.raw", "1.raw", []string{"best>2.raw"}, true, "a.jpg"},
+		{"link to a repeated path", "a.jpg best 1.raw 2.raw 2.raw", "1.raw", []string{"best>2.raw"}, true, "a.jpg"},
 		{"inside by another spelling", "cur v1/key", "v1/tls.pem", []string{"cur>v1"}, true, "cur[/tls.pem /key]"},
 		{"ignored", "a.jpg key.pem public.pem drafts", "", []string{ignore}, true, "a.jpg public.pem"},
 		{"in an ignored folder", "a.jpg drafts/1.txt", "", []string{ignore}, true, "a.jpg"},
