@@ -36,6 +36,9 @@ func (g server) serveRequest(ctx context.Context, from pinset.Peer, streamNonce 
 
 func (g server) dispatchRequest(ctx context.Context, from pinset.Peer, streamNonce wire.Nonce, r wire.Request) (wire.Answer, error) {
 	n, err := g.activeNode()
+	if errors.Is(err, ErrHalted) {
+		err = fmt.Errorf("%w: %w", ErrStopped, err) // the client then asks another member
+	}
 	if err != nil {
 		return wire.Answer{}, err
 	}
