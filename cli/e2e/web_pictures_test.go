@@ -174,6 +174,7 @@ func TestNeighborPicksPhotos(t *testing.T) {
 	b.Await("the end of the download", `document.querySelector('.past a.button')`)
 	b.Enter(".past a.button")
 	b.Await("only the saved photos", `document.querySelectorAll('dialog[open] .fv li').length === 5`)
+	b.Await("their pictures, because the files are deleted next", `[...document.querySelectorAll('dialog[open] .fv li')].every(li => li.querySelector('img')?.naturalWidth > 0)`)
 	b.Press("Escape")
 
 	lab.NoError(t, os.RemoveAll(filepath.Join(saved, "Holiday")))
