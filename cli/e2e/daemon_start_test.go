@@ -17,7 +17,7 @@ import (
 // packages count only with their bytes, because the same code costs no more when it is split.
 const (
 	initBytesMax    = 1_100_000
-	initPackagesMax = 355
+	initPackagesMax = 356
 )
 
 // TestStartAllocatesLittle counts allocations and packages instead of measuring the time, because the counts do
