@@ -62,7 +62,7 @@ func TestForceSetsAsideADownloadedFileWhereItsFolderGoes(t *testing.T) {
 	bob.mustGet(ann, "docs", in)
 	bob.write("in", "docs=bob")
 
-	ann.publish("docs", "index=2")
+	ann.publish("new/docs", "index=2")
 	if _, err := bob.get(ann, "docs", in); !errors.Is(err, share.ErrExists) {
 		t.Errorf("Get = %v, want ErrExists", err)
 	}
