@@ -101,6 +101,7 @@ const (
 	DoubtIgnored       = exclusion.Ignored       // an ignore file covers the path
 	DoubtRulesUnknown  = exclusion.RulesUnknown  // an ignore file above it can't be read
 	DoubtBesideExclude = exclusion.BesideExclude // it repeats or lies inside another path, and a text names an existing entry
+	DoubtMatched       = exclusion.Matched       // a text matches it as a pattern
 )
 
 // FindDoubtfulPaths returns the absolute paths of a command that would overrule an exclusion, although the shell may have made them

@@ -126,6 +126,9 @@ func describeDoubts(doubts []share.DoubtfulPath) (findings []string) {
 	if paths := byReason[share.DoubtRulesUnknown]; len(paths) > 0 {
 		findings = append(findings, "a .p2pignore file that can't be read may cover "+formatPaths(paths))
 	}
+	if paths := byReason[share.DoubtMatched]; len(paths) > 0 {
+		findings = append(findings, "--exclude matches "+formatPaths(paths))
+	}
 	if paths := byReason[share.DoubtBesideExclude]; len(paths) > 0 {
 		findings = append(findings, "--exclude may be meant for "+formatPaths(paths)+" (it takes one value: repeat it, or put a pattern in quotes)")
 	}

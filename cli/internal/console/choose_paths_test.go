@@ -71,6 +71,7 @@ func TestChoosePathsAsksOnlyAboutDoubtfulOnes(t *testing.T) {
 		{"two wildcards", "a.jpg 1.raw 2.raw 2.raw", "1.raw", nil, true, "a.jpg"},
 		{"link to a repeated path", "a.jpg best 1.raw 2.raw 2.raw", "1.raw", []string{"best>2.raw"}, true, "a.jpg"},
 		{"inside by another spelling", "cur v1/key", "v1/tls.pem", []string{"cur>v1"}, true, "cur[/tls.pem /key]"},
+		{"a quoted pattern beside a wildcard", "a.jpg 1.raw v1", "*.raw", []string{"v1/3.raw"}, true, "a.jpg v1[*.raw]"},
 		{"ignored", "a.jpg key.pem public.pem drafts", "", []string{ignore}, true, "a.jpg public.pem"},
 		{"in an ignored folder", "a.jpg drafts/1.txt", "", []string{ignore}, true, "a.jpg"},
 		{"link to an ignored file", "a.jpg best", "", []string{ignore, "best>key.pem"}, true, "a.jpg"},

@@ -31,6 +31,8 @@ const (
 	RulesUnknown
 	// BesideExclude means that the path may be a further value of an --exclude, because another path already includes it.
 	BesideExclude
+	// Matched means that the pattern of an --exclude matches the path.
+	Matched
 )
 
 // FindDoubts judges the absolute paths of one command, whose --exclude texts were typed in workDir. It returns each path at most
@@ -44,8 +46,12 @@ func FindDoubts(paths, excludes []string, workDir string) (doubts []Doubt) {
 
 	named := readNamedPaths(paths)
 	surplus := named.findSurplus(excludes, workDir)
+	isMatched := disk.MatchTyped(excludes, workDir)
 	for _, path := range named.unique {
 		reason := named.judgeByIgnoreFiles(path)
+		if reason == noDoubt && isMatched(path, named.isDir[path]) {
+			reason = Matched
+		}
 		if reason == noDoubt && named.leadsInto(path, surplus) {
 			reason = BesideExclude
 		}

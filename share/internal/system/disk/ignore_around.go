@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -48,6 +49,21 @@ func (x *IgnoresAround) ExcludesFrom(dir, local string, isDir bool) (bool, error
 
 	rules.SetRoot(root)
 	return rules.Excludes(local, isDir)
+}
+
+// MatchTyped returns a function that reports whether the texts of --exclude would leave an absolute path out of the directory workDir.
+// For a path elsewhere, only its name counts. Invalid texts match nothing, because the command refuses them.
+func MatchTyped(texts []string, workDir string) func(path string, isDir bool) bool {
+	list, _ := ReadPatterns(texts)
+	all := newPatterns("", list, nil)
+
+	return func(path string, isDir bool) bool {
+		local, err := filepath.Rel(workDir, path)
+		if err != nil || !filepath.IsLocal(local) {
+			local = filepath.Base(path)
+		}
+		return len(list) > 0 && local != "." && all.excludesPath(names.NFC(filepath.ToSlash(local)), isDir)
+	}
 }
 
 // findOutermost returns the outermost directory at or above dir that has an ignore file, or "". The search ends at a directory that
