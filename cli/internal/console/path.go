@@ -29,7 +29,7 @@ func AbsolutePath(path string) (string, error) {
 // arguments with a backslash are paths.
 func AbsoluteIfPath(what string) (string, error) {
 	slashed := filepath.ToSlash(what)
-	isRelative := strings.HasPrefix(what, "./") || strings.HasPrefix(what+"/", "../")
+	isRelative := strings.HasPrefix(what, "./") || strings.HasPrefix(what, "../")
 	isWrittenAsPath := filepath.IsAbs(what) || slashed != what || isRelative
 	if isWrittenAsPath || (strings.Contains(strings.TrimSuffix(what, "/"), "/") && PathExists(what)) {
 		return AbsolutePath(what)
