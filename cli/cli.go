@@ -41,6 +41,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/help"
 	"github.com/p2pshare/p2pshare/cli/internal/service"
@@ -60,12 +61,8 @@ type IO = console.IO
 // Main runs p2pshare with the process's arguments and streams, and returns its exit code. The first signal of
 // terminationSignals stops the command gracefully; the second kills the process.
 func Main() int {
-	ctx, stop := signal.NotifyContext(context.Background(), terminationSignals()...)
+	ctx, stop := cancelOnSignal()
 	defer stop()
-	context.AfterFunc(ctx, func() {
-		signal.Ignore(syscall.SIGHUP) // a closed terminal may cause two SIGHUPs, and the second one would kill the process
-		stop()
-	})
 	service.TuneGarbageCollection()
 	useTermuxNameServers()
 	enableANSIEscapes(os.Stdout)
@@ -86,6 +83,28 @@ func runDoubleClicked(ctx context.Context, std IO) int {
 		keepWindowOpen()
 	}
 	return code
+}
+
+// cancelOnSignal returns a context that ends with the first of terminationSignals. Its cause is connect.ErrTerminated unless that
+// was Ctrl-C.
+func cancelOnSignal() (_ context.Context, stop func()) {
+	ctx, cancel := context.WithCancelCause(context.Background())
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, terminationSignals()...)
+
+	go func() {
+		select {
+		case first := <-signals:
+			if first != os.Interrupt {
+				cancel(connect.ErrTerminated)
+			}
+		case <-ctx.Done():
+		}
+		signal.Ignore(syscall.SIGHUP) // a closed terminal may cause two SIGHUPs, and the second one would kill the process
+		signal.Stop(signals)
+		cancel(nil)
+	}()
+	return ctx, func() { cancel(nil) }
 }
 
 // terminationSignals returns the signals that end a command. Under nohup, SIGHUP is ignored.

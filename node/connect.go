@@ -45,7 +45,10 @@ func (n *Node) connectPeer(ctx context.Context, p peer.AddrInfo, askDHT bool, di
 	}
 	p.Addrs = slices.Concat(p.Addrs, n.lan.Load().Addrs(p.ID), n.lan.Load().OutsiderAddrs(p.ID))
 	defer n.recordExclusion(ctx, p.ID)
-	defer func() { err = n.explainDial(p.ID, n.explainClosedRelay(p, err)) }()
+	defer func() {
+		loss := judgeAttempt(err, nil)
+		err = n.markLoss(p.ID, loss, n.explainDial(p.ID, n.explainClosedRelay(p, err)))
+	}()
 	if n.Connected(p.ID) {
 		return n.dialWithDHTFallback(ctx, p, askDHT, dial)
 	}

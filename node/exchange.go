@@ -1,9 +1,7 @@
 package node
 
 import (
-	"context"
 	"errors"
-	"net"
 	"slices"
 	"sync"
 
@@ -53,16 +51,13 @@ func (n *Node) WatchExchange(p peer.ID, exchange func() error) (Ending, error) {
 // judgeExchange returns the Ending for the result of an exchange, and the connections that the peer had during it.
 func judgeExchange(err error, conns []network.Conn) Ending {
 	_, isOtherNetwork := errors.AsType[KeyMismatch](err)
-	netErr, isOfNetwork := errors.AsType[net.Error](err) // each multiplexer has its own error for a deadline
-	isSilent := errors.Is(err, context.DeadlineExceeded) || (isOfNetwork && netErr.Timeout())
-	isBroken := errors.Is(err, network.ErrReset) || errors.Is(err, net.ErrClosed) || slices.ContainsFunc(conns, network.Conn.IsClosed)
 
 	switch {
 	case err == nil, isOtherNetwork, errors.Is(err, ErrRelayOnly):
 		return Answered
 	case len(conns) == 0:
 		return Unreached
-	case isSilent, isBroken:
+	case LossOf(err) != "", slices.ContainsFunc(conns, network.Conn.IsClosed):
 		return Interrupted
 	}
 	return Answered

@@ -127,6 +127,7 @@ func (n *Node) reachabilityOptions() []libp2p.Option {
 // addresses after the transports were closed.
 type closingGater struct {
 	closing atomic.Bool
+	hasLeft atomic.Bool  // the node has said goodbye, so a new connection must not suggest that it is back
 	last    atomic.Int64 // when the gater was last asked about an address, in Unix nanoseconds
 }
 
@@ -149,7 +150,7 @@ func (g *closingGater) InterceptAddrDial(peer.ID, ma.Multiaddr) bool {
 	g.last.Store(time.Now().UnixNano())
 	return !g.closing.Load()
 }
-func (g *closingGater) InterceptAccept(network.ConnMultiaddrs) bool { return true }
+func (g *closingGater) InterceptAccept(network.ConnMultiaddrs) bool { return !g.hasLeft.Load() }
 func (g *closingGater) InterceptSecured(network.Direction, peer.ID, network.ConnMultiaddrs) bool {
 	return true
 }

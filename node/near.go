@@ -52,7 +52,7 @@ func (n *Node) OpenNear(ctx context.Context, p peer.ID, proto protocol.ID) (_ St
 		n.lan.Load().NoteUnreachable(p)
 		return nil, err
 	}
-	return c, nil
+	return watchedBulk{c, n}, nil
 }
 
 // HandleBulk serves a protocol with fn over libp2p streams, like Handle, and over bulk connections, with
@@ -70,7 +70,7 @@ func (n *Node) HandleBulk(proto protocol.ID, streams, bulk HandlerConfig, fn fun
 		if n.gate != nil && !n.gate.AllowsCaller(c.Peer(), proto) {
 			return errOnlyForMembers
 		}
-		return fn(ctx, c)
+		return fn(ctx, watchedBulk{c, n})
 	})
 }
 
@@ -92,14 +92,14 @@ func (n *Node) OpenBulk(ctx context.Context, p peer.ID, proto protocol.ID) (_ St
 	if err != nil {
 		return nil, err
 	}
-	return c, nil
+	return watchedBulk{c, n}, nil
 }
 
 // IsBulkOverQUIC reports whether a result of OpenBulk runs over QUIC, and not over TCP.
 //
 // It is for p2pshare itself, and may change.
 func IsBulkOverQUIC(s Stream) bool {
-	c, isBulk := s.(*transports.BulkConn)
+	c, isBulk := s.(watchedBulk)
 	return isBulk && c.IsQUIC()
 }
 

@@ -21,8 +21,9 @@
 // leaves either the old or the new file.
 //
 // Start reading at New and Run. host.go configures the libp2p host, bootstrap.go dials the bootstrap peers,
-// way.go decides which connection content uses, and closed.go has closed networks. Parts that can be read separately are in packages below
-// internal: the DHTs are in kademlia and ipfs, the local network is in neighbors, hole punching is in punch,
+// way.go decides which connection content uses, loss.go says why one has ended, and closed.go has closed networks.
+// Parts that can be read separately are in packages below internal:
+// the DHTs are in kademlia and ipfs, the local network is in neighbors, hole punching is in punch,
 // transports and bulk connections are in transports, and the data directory is in home.
 package node
 
@@ -217,6 +218,7 @@ type Node struct {
 	outside      externalAddrs
 	callers      privateCallers
 	relayed      relayedPeers
+	goodbyes     goodbyes
 	ownAddrs     netaddr.LinkChooser
 	moves        moveTracker
 
@@ -296,6 +298,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 	}
 
 	n.checker = liveness.New(n.host, !cfg.hasRealSockets(), cfg.Machine, cfg.Proxy, n.bulk.MovesContent, n.log)
+	n.listenForGoodbyes()
 	n.bootstrapper = newBootstrapper(bootstrapperConfig{
 		Host:        n.host,
 		Key:         n.key,

@@ -67,11 +67,13 @@ func (n *Node) Open(ctx context.Context, p peer.ID, proto protocol.ID, o OpenOpt
 		return nil, err
 	}
 
+	conns := n.host.Network().ConnsToPeer(p)
+	defer func() { err = n.markLoss(p, judgeAttempt(err, conns), err) }()
 	if o.Redial {
 		ctx = network.WithForceDirectDial(ctx, "redial")
 	}
 	if o.Relay {
-		return n.markConnUsed(n.host.NewStream(network.WithAllowLimitedConn(ctx, "metadata"), p, proto))
+		return n.watchOpened(n.host.NewStream(network.WithAllowLimitedConn(ctx, "metadata"), p, proto))
 	}
 
 	if n.host.Network().Connectedness(p) == network.Limited {
@@ -84,15 +86,15 @@ func (n *Node) Open(ctx context.Context, p peer.ID, proto protocol.ID, o OpenOpt
 		}
 	}
 
-	return n.markConnUsed(n.host.NewStream(ctx, p, proto))
+	return n.watchOpened(n.host.NewStream(ctx, p, proto))
 }
 
-// markConnUsed keeps the connection of a new stream open; see liveness.Checker.NoteUse. It returns its arguments.
-func (n *Node) markConnUsed(s network.Stream, err error) (network.Stream, error) {
-	if err == nil {
-		n.checker.NoteUse(s.Conn())
+// watchOpened takes the results of a call that opens a stream; see watchStream.
+func (n *Node) watchOpened(s network.Stream, err error) (network.Stream, error) {
+	if err != nil {
+		return nil, err
 	}
-	return s, err
+	return n.watchStream(s), nil
 }
 
 // DialStream connects to p like Connect, and opens a stream for proto. After a new connection, Open waits until p
@@ -114,16 +116,17 @@ func (n *Node) DialStream(ctx context.Context, p peer.AddrInfo, proto protocol.I
 	}
 
 	ctx = network.WithNoDial(network.WithAllowLimitedConn(ctx, "metadata"), "connected")
-	s, err := n.markConnUsed(n.host.Network().NewStream(ctx, p.ID))
+	conns := n.host.Network().ConnsToPeer(p.ID)
+	s, err := n.host.Network().NewStream(ctx, p.ID)
 	if err != nil {
-		return nil, err
+		return nil, n.markLoss(p.ID, judgeAttempt(err, conns), err)
 	}
 
 	if err := s.SetProtocol(proto); err != nil {
 		s.Reset()
 		return nil, err
 	}
-	return &unlistedStream{s, multistream.NewMSSelect(s, proto)}, nil
+	return n.watchStream(&unlistedStream{s, multistream.NewMSSelect(s, proto)}), nil
 }
 
 // connectWithoutIdentify is libp2p's host.Connect, except that it does not wait until p has listed its protocols.
@@ -163,8 +166,7 @@ func (s *unlistedStream) CloseWrite() error {
 // Run.
 func (n *Node) Handle(proto protocol.ID, c HandlerConfig, fn func(context.Context, network.Stream) error) {
 	n.streams.Handle(n.host, proto, serving.HandlerConfig(c), func(ctx context.Context, s network.Stream) error {
-		n.checker.NoteUse(s.Conn())
-		return fn(ctx, s)
+		return fn(ctx, n.watchStream(s))
 	})
 }
 

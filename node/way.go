@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"sync"
 	"time"
@@ -108,12 +107,9 @@ func (n *Node) OpenContent(ctx context.Context, p peer.ID, proto protocol.ID, o 
 	}
 	defer end(&err)
 	for tries := 1; ; tries++ {
-		conns := n.host.Network().ConnsToPeer(p)
 		s, err := n.tryOpenContent(ctx, p, proto, o)
-		broke := errors.Is(err, network.ErrReset) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
-			slices.ContainsFunc(conns, network.Conn.IsClosed)
-		if err == nil || ctx.Err() != nil || tries == openTries || !broke {
-			return n.markConnUsed(s, n.addRelayRefusal(p, err))
+		if LossOf(err) != ErrBroken || ctx.Err() != nil || tries == openTries {
+			return s, n.addRelayRefusal(p, err)
 		}
 	}
 }
@@ -178,7 +174,9 @@ func (n *Node) tryOpenContent(ctx context.Context, p peer.ID, proto protocol.ID,
 			return nil, cmp.Or(ctx.Err(), err)
 		}
 	}
-	return n.openStreamOn(ctx, c, proto)
+
+	s, err := n.watchOpened(n.openStreamOn(ctx, c, proto))
+	return s, n.markLoss(p, judgeAttempt(err, []network.Conn{c}), err)
 }
 
 func (n *Node) openStreamOn(ctx context.Context, c network.Conn, proto protocol.ID) (network.Stream, error) {

@@ -43,6 +43,8 @@ type StayRequest struct {
 	OnlyEarlier bool `json:"only_earlier,omitempty" older:"omit"`
 	// with only_earlier: the commands that have run beside this one at its earlier peers, separated by spaces
 	Beside string `json:"beside,omitempty" older:"omit"`
+
+	isOwn bool // the command runs the peer
 }
 
 // Staying is sent when POST /stay has taken effect, and again whenever a command comes or goes.
@@ -128,6 +130,7 @@ func (s *Server) serveStayRequest(r *http.Request, req StayRequest, out *api.Str
 		return nil, err
 	}
 	ctx := r.Context()
+	req.isOwn = api.NewTask(r).Own
 	api.DescribeTask(ctx, fault.OneLine(req.Activity), true)
 	s.changeStays(func(open []*StayRequest) []*StayRequest { return append(open, &req) })
 	defer s.changeStays(func(open []*StayRequest) []*StayRequest {
@@ -269,6 +272,17 @@ func (st *stayRequests) setEnd(end StayEnded) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	st.end = end
+}
+
+// HasSuccessor reports whether another peer will serve the shares when this one stops: it restarts or is replaced, or another
+// command that serves will start one.
+//
+// It is for p2pshare itself, and may change.
+func (s *Server) HasSuccessor() bool {
+	s.stays.mu.Lock()
+	defer s.stays.mu.Unlock()
+	goesOn := func(req *StayRequest) bool { return !req.isOwn && (req.Shares || req.PassesOn) }
+	return s.IsReplaced() || s.stays.end.Replaced || (!s.stays.end.Quit && slices.ContainsFunc(s.stays.open, goesOn))
 }
 
 // servesShares reports whether other peers can download the shares now.

@@ -84,6 +84,9 @@ func (m *Meter) Phase(p Phase) {
 func (m *Meter) enterPhase(p Phase) (changed bool) {
 	changed = m.current.Phase != p
 	m.current.Phase = p
+	if changed {
+		m.current.Waits = ""
+	}
 	return changed
 }
 
@@ -98,8 +101,9 @@ func (m *Meter) Queued(waits string) {
 		if time.Since(m.lastAdded) < queuedIdleMin {
 			return false
 		}
+		isNew := m.enterPhase(PhaseQueued)
 		m.current.Waits = waits
-		return m.enterPhase(PhaseQueued)
+		return isNew
 	})
 }
 
@@ -133,6 +137,21 @@ func (m *Meter) Waiting(yes bool) {
 		before, after = after, before
 	}
 	m.changeAndReport(func() bool { return m.current.Phase == before && m.enterPhase(after) })
+}
+
+// WaitFor starts PhaseWaiting for the device with this name, if the operation is searching, dialling or fetching.
+//
+// It is for p2pshare itself, and may change.
+func (m *Meter) WaitFor(device string) {
+	m.changeAndReport(func() bool {
+		now := m.current.Phase
+		if !now.isSearch() && now != PhaseDialling && now != PhaseFetching && now != PhaseWaiting {
+			return false
+		}
+		isNew := m.enterPhase(PhaseWaiting)
+		m.current.Waits = device
+		return isNew
+	})
 }
 
 // Expect adds bytes to the total of the phase.
@@ -327,7 +346,7 @@ type Progress struct {
 	Peers   []SourceProgress `json:"peers,omitempty"` // contribution of each source, most bytes first
 	Files   int64            `json:"files,omitempty"` // for a directory: number of completed files
 	Name    string           `json:"name,omitempty"`  // name of the current file; untrusted text: escape it before showing
-	Waits   string           `json:"waits,omitempty"` // in the phase queued: reason for waiting
+	Waits   string           `json:"waits,omitempty"` // in the phase queued: reason for waiting; in the phase waiting: name of the device
 
 	Yielding bool `json:"yielding,omitempty"` // true: a source has slowed down for other traffic on the line
 

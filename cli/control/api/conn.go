@@ -125,6 +125,7 @@ func (c *Client) sendRequest(ctx context.Context, method, path string, payload [
 		r.Header.Set(directHeader, token)
 	}
 	setTimeoutHeader(r)
+	setWatchedHeader(r)
 	r.Header.Set("Date", time.Now().UTC().Format(http.TimeFormat)) // the server compares it with its own clock, see groups.clockOffsetFromClient
 	answer, err := c.HTTP.Do(r)
 	if err != nil {

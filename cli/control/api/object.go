@@ -286,5 +286,5 @@ func (r Route) Later(event string) Route {
 
 func (r Route) AddTo(mux *http.ServeMux) {
 	handle := r.Object.Handler(catchPanics(r.handle, answerWithFault))
-	mux.HandleFunc(r.Method+" "+r.Path, func(w http.ResponseWriter, req *http.Request) { handle(w, applyTimeoutHeader(req)) })
+	mux.HandleFunc(r.Method+" "+r.Path, func(w http.ResponseWriter, req *http.Request) { handle(w, applyWatchedHeader(applyTimeoutHeader(req))) })
 }

@@ -44,6 +44,31 @@ func withSearchTime(ctx context.Context, timeout time.Duration) context.Context 
 	return share.WithSearchDeadline(ctx, time.Now().Add(timeout-min(timeout/3, verdictTime)))
 }
 
+// watchedHeader says that a person waits for the answer in a terminal. Earlier versions ignore it.
+const watchedHeader = "P2pshare-Watched"
+
+type watchedKey struct{}
+
+// WithWatcher returns a context for a Client whose downloads a person waits for; see share.WithWatcher.
+//
+// It is for p2pshare itself, and may change.
+func WithWatcher(ctx context.Context) context.Context {
+	return context.WithValue(ctx, watchedKey{}, true)
+}
+
+func setWatchedHeader(r *http.Request) {
+	if r.Context().Value(watchedKey{}) != nil {
+		r.Header.Set(watchedHeader, "1")
+	}
+}
+
+func applyWatchedHeader(r *http.Request) *http.Request {
+	if r.Header.Get(watchedHeader) == "" {
+		return r
+	}
+	return r.WithContext(share.WithWatcher(r.Context()))
+}
+
 // Obstacle is a reason why fewer people can reach this peer than its settings allow.
 type Obstacle struct {
 	Local   bool   `json:"local,omitempty"`  // true: it cuts this peer off from the local network; false: from other networks

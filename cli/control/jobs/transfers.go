@@ -136,7 +136,7 @@ type Transfer struct {
 	IsDir     bool                   `json:"is_dir,omitempty"` // true: the download is done, and has saved a directory or a part of one
 	State     TransferState          `json:"state"`
 	Phase     share.Phase            `json:"phase,omitempty"`   // current step of the transfer
-	Waits     string                 `json:"waits,omitempty"`   // in the phase queued: reason for waiting
+	Waits     string                 `json:"waits,omitempty"`   // in the phase queued: reason for waiting; in the phase waiting: name of the device
 	Done      int64                  `json:"done"`              // transferred bytes; for an upload: since the other peer started its download
 	Total     int64                  `json:"total"`             // total bytes; 0: unknown
 	Rate      int64                  `json:"rate"`              // current bytes per second

@@ -178,6 +178,7 @@ func (p *OwnPeer) run(ctx context.Context, fn func(context.Context) error, finis
 	var fnErr error
 	g.Go(func() error {
 		defer stop()
+		defer p.sayGoodbyeIfMeant(ctx)
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		defer context.AfterFunc(running, cancel)()

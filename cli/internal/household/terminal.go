@@ -28,7 +28,8 @@ type command struct {
 
 	screen    *screen
 	keyboard  *keyboard
-	interrupt context.CancelFunc // presses Ctrl-C
+	interrupt context.CancelFunc      // presses Ctrl-C
+	end       context.CancelCauseFunc // is like another signal
 	ended     chan struct{}
 	exit      int       // valid after ended is closed
 	endedAt   time.Time // valid after ended is closed
@@ -36,8 +37,9 @@ type command struct {
 
 // start runs a command in a terminal or, if input is not nil, with pipes as in a script. It does not wait.
 func (d *device) start(input io.Reader, args ...string) *command {
-	ctx, interrupt := context.WithCancel(context.Background())
-	c := &command{device: d, args: args, typedAt: time.Now(), interrupt: interrupt, ended: make(chan struct{})}
+	ctx, end := context.WithCancelCause(context.Background())
+	interrupt := func() { end(nil) }
+	c := &command{device: d, args: args, typedAt: time.Now(), interrupt: interrupt, end: end, ended: make(chan struct{})}
 	c.screen = &screen{changed: make(chan struct{}, 1), transcript: d.transcript}
 	c.keyboard = &keyboard{lines: make(chan string, 1), ended: c.ended}
 	streams := cli.IO{In: c.keyboard, Out: c.screen, Err: c.screen, Env: d.getenv, Machine: d.machine}

@@ -60,6 +60,10 @@ func (d Devices) TransferRow(t jobs.Transfer) []string {
 		parts = append(parts, queuedText(t.Waits))
 	case share.PhasePreparing:
 		parts = append(parts, t.Waits)
+	case share.PhaseWaiting:
+		if t.Obstacle == nil {
+			parts = append(parts, "waiting for "+cmp.Or(t.Waits, "a device that has it"))
+		}
 	}
 	if t.Obstacle != nil {
 		parts = append(parts, t.Obstacle.Message)

@@ -89,6 +89,10 @@ and the exit code is 12.`,
 					return err
 				}
 			}
+			if con.IsInteractive() {
+				cmd.SetContext(api.WithWatcher(cmd.Context()))
+			}
+
 			what := strings.Join(args, " ")
 			if !f.Literal && share.LooksLikeCode(what) {
 				return getByCode(con, cmd, what, f)

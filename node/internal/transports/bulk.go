@@ -103,6 +103,23 @@ func (b *Bulk) MovesContent(c network.Conn) bool {
 	})
 }
 
+// ListContentPeers returns the peers that have a bulk connection, or a stream that moves content.
+func (b *Bulk) ListContentPeers() (peers []peer.ID) {
+	for _, c := range b.host.Network().Conns() {
+		if b.MovesContent(c) {
+			peers = append(peers, c.RemotePeer())
+		}
+	}
+
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for c := range b.open {
+		peers = append(peers, c.peer)
+	}
+	slices.Sort(peers)
+	return slices.Compact(peers)
+}
+
 func (b *Bulk) Available() bool { return b.Identity != nil }
 
 // Listen opens a listener for bulk connections on each of the host's TCP ports. Those for QUIC open with libp2p's.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/p2p/muxer/yamux"
+	goyamux "github.com/libp2p/go-yamux/v5"
 	"github.com/p2pshare/p2pshare/node/chans"
 )
 
@@ -241,9 +242,22 @@ func (s *queuedStream) Write(b []byte) (written int, err error) {
 		s.queue.adjustQueuedBytes(n)
 		written += n
 		if err != nil || written == len(b) {
-			return written, err
+			return written, translateDeadline(err)
 		}
 	}
+}
+
+func (s *queuedStream) Read(b []byte) (int, error) {
+	n, err := s.MuxedStream.Read(b)
+	return n, translateDeadline(err)
+}
+
+// translateDeadline replaces yamux's error for a deadline by the one that all other transports return.
+func translateDeadline(err error) error {
+	if err == goyamux.ErrTimeout {
+		return os.ErrDeadlineExceeded
+	}
+	return err
 }
 
 // deadlineLook is how often a waiting write checks its deadline.

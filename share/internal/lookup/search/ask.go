@@ -23,7 +23,7 @@ func (s *search) dialAndAsk(ctx context.Context, p peer.AddrInfo, where string, 
 	err := s.searcher.Node.Dial(ctx, p)
 	dialled(err == nil)
 	isNeighborClosing := where == whereLAN && claims.MayBeClosing(err) // it was heard a moment ago
-	if isNeighborClosing || wire.IsHangUp(err) {
+	if isNeighborClosing || node.LossOf(err) == node.ErrBroken {
 		chans.Await(ctx, time.After(wire.TakeoverPause))
 		err = s.searcher.Node.Dial(ctx, p)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -81,7 +82,7 @@ func (in *Interpreter) connectToFolder(ctx context.Context, folder string) (isCo
 		table.Claim(p)
 	}
 	err = in.Node.Connect(ctx, p)
-	if table != nil && (err == nil || claims.HasBrokenHandshake(err)) {
+	if table != nil && (err == nil || node.LossOf(err) == node.ErrBroken) {
 		table.RecordDial(in.Node, p.ID)
 	}
 	return err == nil

@@ -80,7 +80,7 @@ func (o directKind) FindContent(ctx context.Context) (c resolve.Candidate, err e
 	o.sources.RestrictToSender()
 	o.sources.ExpectBytes(ctx, o.item.Size)
 	for _, p := range o.options.Peers {
-		o.sources.Table.SetName(p.ID, o.item.Sender)
+		o.sources.Table.SetSender(p.ID, o.item.Sender)
 		o.sources.TryPeer(ctx, p)
 	}
 	return resolve.Candidate{ID: o.item.ID, Name: o.item.Name, Kind: o.item.Kind, Size: o.item.Size}, nil

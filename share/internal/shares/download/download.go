@@ -205,6 +205,7 @@ func chooseSourceOptions(o Options, table *claims.Table) fetch.SourceOptions {
 // Run downloads the content in the way of the given kind. See share.Library.Get for its errors.
 func (d *Download) Run(whole context.Context, kind Kind) (Got, error) {
 	d.Kind = kind
+	d.sources.Table.SetCommand(fetch.DescribeCommand(whole))
 	start := time.Now()
 	ctx, cancel := context.WithCancel(whole)
 	var ticking sync.WaitGroup

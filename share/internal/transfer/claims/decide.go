@@ -17,6 +17,7 @@ package claims
 import (
 	"time"
 
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 )
 
@@ -43,6 +44,9 @@ type Row struct {
 	FirstFailed time.Time // the first of these failures
 	LastFailed  time.Time
 }
+
+// HasSaidGoodbye reports whether the device is away because its user has stopped it.
+func (r Row) HasSaidGoodbye() bool { return r.State == Lost && node.LossOf(r.Err) == node.ErrGoodbye }
 
 // Terms are the rules of the code that needs a device.
 type Terms struct {
@@ -114,7 +118,7 @@ func Decide(r Row, terms Terms, progressAt, now time.Time) Step {
 		if terms.Patience > 0 {
 			end = later(end, progressAt).Add(terms.Patience)
 		}
-		mayBeClosing := r.Failures < closingTries && !IsTimeout(r.Err)
+		mayBeClosing := r.Failures < closingTries && node.LossOf(r.Err) != node.ErrSilent
 		if !r.LastFailed.Before(end) && !mayBeClosing {
 			return Step{Action: GiveUp, Reason: r.Err}
 		}

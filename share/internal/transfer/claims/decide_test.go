@@ -134,23 +134,6 @@ func describeStep(s Step, began time.Time) string {
 	return fmt.Sprint(s)
 }
 
-func TestOnlyTheDeviceItselfBreaksAHandshake(t *testing.T) {
-	for _, c := range []struct {
-		err  error
-		want bool
-	}{
-		{dialError("/ip4/192.0.2.1/tcp/1", errno.ConnReset), true},
-		{dialError("/ip4/192.0.2.1/tcp/1", io.EOF), true},
-		{dialError("/ip4/192.0.2.1/tcp/1", errno.ConnRefused), false},
-		{dialError("/ip4/192.0.2.1/tcp/1/p2p-circuit", io.EOF), false},
-		{errSilent, false},
-	} {
-		if got := HasBrokenHandshake(c.err); got != c.want {
-			t.Errorf("HasBrokenHandshake(%v) = %t, want %t", c.err, got, c.want)
-		}
-	}
-}
-
 func TestChangeOfNetworkEndsThePauseAndRenewsThePatience(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		moved := make(chan struct{})

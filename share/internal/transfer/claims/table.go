@@ -2,7 +2,6 @@ package claims
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -23,22 +22,37 @@ const (
 
 // Table has a row for each device that one command has tried. Its methods are safe for concurrent use.
 type Table struct {
+	// DisplayName returns the name of a device for messages; nil: its short ID. Set it before the first use.
+	DisplayName func(p peer.ID, alias string) string
+
 	moved func() <-chan struct{}
 	began time.Time
 
 	mu         sync.Mutex // guards the fields below
 	devices    map[peer.ID]*device
 	progressAt time.Time
+	command    Command
 }
+
+// Command is how the user runs the command of a table.
+type Command struct {
+	Deadline  time.Time // of its timeout; zero: it has none
+	IsWatched bool      // a person waits for it in a terminal
+}
+
+// goodbyePatience is how long a person waits for devices that have said goodbye. It is enough to type the command again.
+const goodbyePatience = 30 * time.Second
 
 type device struct {
 	Row
 	addrs      []ma.Multiaddr
-	spareConns int    // see recordConnCount
-	hasClaimed bool   // otherwise it was only asked, as each contact is
-	wasHeard   bool   // it has answered on the local network
-	name       string // for messages; empty: its ID
-	wasNoted   bool   // the user knows that the command waits for it
+	spareConns int  // see recordConnCount
+	hasClaimed bool // otherwise it was only asked, as each contact is
+	wasHeard   bool // it has answered on the local network
+
+	alias      string // its own name, as heard on the local network
+	senderName string // see SetSender
+	lastNote   string // see NoteWaiting
 }
 
 // NewTable returns an empty table. moved is node.Node.Moved; with nil, a change of network shortens no pause.
@@ -47,6 +61,13 @@ func NewTable(moved func() <-chan struct{}) *Table {
 		moved = func() <-chan struct{} { return nil }
 	}
 	return &Table{moved: moved, began: time.Now(), devices: map[peer.ID]*device{}, progressAt: time.Now()}
+}
+
+// SetCommand must be called before the command waits for a device.
+func (t *Table) SetCommand(c Command) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.command = c
 }
 
 type tableKey struct{}
@@ -100,11 +121,6 @@ func (t *Table) Claim(p peer.AddrInfo) (hasNewAddr bool) {
 	return hasNewAddr
 }
 
-// SetName makes messages call a device by this name, which must be safe for a terminal.
-func (t *Table) SetName(id peer.ID, name string) {
-	t.changeDevice(id, func(d *device) { d.name = name })
-}
-
 // RecordConnect records that a device has accepted a connection.
 func (t *Table) RecordConnect(id peer.ID) {
 	t.changeDevice(id, func(d *device) { d.Row = d.afterConnect(time.Now()) })
@@ -112,6 +128,7 @@ func (t *Table) RecordConnect(id peer.ID) {
 
 // RecordDial records that a dial has ended with a connection, which may have been open already.
 func (t *Table) RecordDial(n *node.Node, id peer.ID) {
+	t.rememberAlias(n, id)
 	if t.Row(id).State == Connected {
 		return
 	}
@@ -225,8 +242,25 @@ func (t *Table) IsStalled() bool {
 
 // NextStep calls Decide for a device.
 func (t *Table) NextStep(id peer.ID, terms Terms) (s Step) {
-	t.changeDevice(id, func(d *device) { s = Decide(d.Row, terms, t.progressAt, time.Now()) })
+	t.changeDevice(id, func(d *device) {
+		terms.Patience = t.choosePatience(d, terms)
+		s = Decide(d.Row, terms, t.progressAt, time.Now())
+	})
 	return s
+}
+
+// choosePatience shortens the patience of a person if all lost devices have said goodbye. While the command waits for another one,
+// it may as well dial them too. The caller holds t.mu.
+func (t *Table) choosePatience(d *device, terms Terms) time.Duration {
+	if !t.command.IsWatched || !t.command.Deadline.IsZero() || !d.HasSaidGoodbye() {
+		return terms.Patience
+	}
+	for _, other := range t.devices {
+		if other.hasClaimed && other.State == Lost && !other.HasSaidGoodbye() {
+			return terms.Patience
+		}
+	}
+	return min(terms.Patience, goodbyePatience)
 }
 
 // IsAwaited reports whether the command must not give up, because this device may come back.
@@ -267,36 +301,4 @@ func (t *Table) AwaitTurn(ctx context.Context, id peer.ID, terms Terms, news <-c
 		}
 	}
 	return ctx.Err()
-}
-
-// NoteWaiting tells the user for whom the command waits, once for each device. A command without patience says nothing.
-func (t *Table) NoteWaiting(m *report.Meter, id peer.ID, terms Terms) {
-	if terms.Patience <= 0 {
-		return
-	}
-	m.Waiting(true)
-
-	var before device
-	t.changeDevice(id, func(d *device) {
-		before = *d
-		d.wasNoted = true
-	})
-	if before.wasNoted {
-		return
-	}
-
-	limit := ""
-	if terms.Patience < Endless {
-		limit = fmt.Sprintf(" up to %.0f minutes", terms.Patience.Minutes())
-	}
-	trouble := "does not respond"
-	if errors.Is(before.Err, ErrOverload) {
-		trouble = "is busy"
-	}
-
-	if before.name != "" {
-		m.Note("%s %s: waiting%s", before.name, trouble, limit)
-		return
-	}
-	m.Note("%s %s: waiting%s for it or for another source; downloaded data is kept", id, trouble, limit)
 }

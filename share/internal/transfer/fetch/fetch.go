@@ -270,6 +270,8 @@ type Engine struct {
 	NoCompression bool
 	// NoYielding makes the sources send as fast as the connections allow. Set it before the first download.
 	NoYielding bool
+	// DisplayName is that of each claims.Table. Set it before the first download.
+	DisplayName func(p peer.ID, alias string) string
 
 	began   time.Time
 	node    *node.Node

@@ -310,8 +310,8 @@ func (l *lane) answerError(q *request, a wire.DataAnswer) error {
 // resetAndFailRequests ends all pending requests with the error that ended the stream.
 func (l *lane) resetAndFailRequests(err error) {
 	switch {
-	case err == nil || errors.Is(err, io.EOF):
-		err = io.ErrUnexpectedEOF
+	case err == nil, err == io.EOF, err == io.ErrUnexpectedEOF: // the peer has closed the stream
+		err = node.ErrBroken
 	case errors.Is(err, wire.ErrMalformed):
 		err = &report.CorruptError{Peer: l.stream.Peer(), Reason: err.Error()} // the peer has violated the protocol
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -44,6 +45,19 @@ func WithoutSearchDeadline(ctx context.Context) context.Context {
 func SearchDeadline(ctx context.Context) (end time.Time, ok bool) {
 	end, ok = ctx.Value(searchDeadlineKey{}).(time.Time)
 	return end, ok
+}
+
+type watcherKey struct{}
+
+// WithWatcher is documented in package share.
+func WithWatcher(ctx context.Context) context.Context {
+	return context.WithValue(ctx, watcherKey{}, true)
+}
+
+// DescribeCommand returns what WithSearchDeadline and WithWatcher have set.
+func DescribeCommand(ctx context.Context) claims.Command {
+	deadline, _ := SearchDeadline(ctx)
+	return claims.Command{Deadline: deadline, IsWatched: ctx.Value(watcherKey{}) != nil}
 }
 
 // fitToSearchDeadline shortens limit so that it ends at the search deadline of ctx, but not below least.

@@ -80,7 +80,11 @@ func (e *Engine) NewSourceSet(m *report.Meter, o SourceOptions) *SourceSet {
 }
 
 // NewTable returns the table for a command that has several downloads; see SourceOptions.Table.
-func (e *Engine) NewTable() *claims.Table { return claims.NewTable(e.node.Moved) }
+func (e *Engine) NewTable() *claims.Table {
+	t := claims.NewTable(e.node.Moved)
+	t.DisplayName = e.DisplayName
+	return t
+}
 
 func newSourceSet(m *report.Meter, o SourceOptions, live []Source) *SourceSet {
 	return &SourceSet{
@@ -120,25 +124,25 @@ func (ss *SourceSet) Current() (live []Source, more bool, changed <-chan struct{
 	defer ss.mu.Unlock()
 	changed = ss.changed.Next()
 	live = slices.DeleteFunc(slices.Clone(ss.live), func(s Source) bool { return !ss.roleOfLocked(s).isAskedForData() })
-	return live, ss.isSearching() || len(ss.listCandidates(awaited)) > 0, changed
+	return live, ss.isSearching() || len(ss.listCandidates(ss.isAwaited)) > 0, changed
 }
 
 // ListAwaited returns the peers that were lost, and that the download still waits for.
 func (ss *SourceSet) ListAwaited() []peer.ID {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	return ss.listCandidates(awaited)
+	return ss.listCandidates(ss.isAwaited)
 }
 
 // isSearching reports whether a search or a first dial is running. The caller holds ss.mu.
 func (ss *SourceSet) isSearching() bool {
-	return ss.search.running > 0 || len(ss.listCandidates(beingTried)) > 0
+	return ss.search.running > 0 || len(ss.listCandidates((*candidate).isBeingTried)) > 0
 }
 
 // The caller holds ss.mu.
-func (ss *SourceSet) listCandidates(p prospect) (ids []peer.ID) {
+func (ss *SourceSet) listCandidates(matches func(*candidate) bool) (ids []peer.ID) {
 	for id, c := range ss.candidates {
-		if c.prospect == p {
+		if matches(c) {
 			ids = append(ids, id)
 		}
 	}

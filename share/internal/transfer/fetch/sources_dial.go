@@ -73,16 +73,18 @@ func (ss *SourceSet) useAsSource(ctx context.Context, c *candidate, isFirst bool
 // awaitDialSlot returns false if c has become a spare, or ctx has ended.
 func (ss *SourceSet) awaitDialSlot(ctx context.Context, c *candidate) (leave func(), mayDial bool) {
 	ss.mu.Lock()
-	now := *c
+	isAwaited := ss.isAwaited(c)
+	isBeingTried := c.isBeingTried()
+	origin := c.origin
 	ss.mu.Unlock()
 
 	slots := ss.slots.far
 	switch {
-	case now.prospect == awaited:
+	case isAwaited:
 		return func() {}, true
-	case now.prospect == notExpected:
+	case !isBeingTried:
 		slots = ss.slots.again
-	case now.origin == fromLAN:
+	case origin == fromLAN:
 		slots = ss.slots.lan
 	default:
 		ss.awaitHeadStartOfLAN(ctx, c)
@@ -111,7 +113,8 @@ func (ss *SourceSet) awaitHeadStartOfLAN(ctx context.Context, c *candidate) {
 // awaitRedial returns true when c is to be dialled again. Otherwise the download no longer expects c.
 func (ss *SourceSet) awaitRedial(ctx context.Context, c *candidate) (mayDial bool) {
 	ss.mu.Lock()
-	isAwaited := c.prospect == awaited
+	isAwaited := ss.isAwaited(c)
+	news := c.dialer.news
 	ss.mu.Unlock()
 
 	terms := ss.Terms()
@@ -122,17 +125,17 @@ func (ss *SourceSet) awaitRedial(ctx context.Context, c *candidate) (mayDial boo
 		ss.dialSparePeers(ctx)
 		defer ss.noteWaitingSoon(c.id).Stop()
 	}
-	err := ss.Table.AwaitTurn(ctx, c.id, terms, c.news)
+	err := ss.Table.AwaitTurn(ctx, c.id, terms, news)
 
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	isUsable := ctx.Err() == nil && !ss.engine.blocked(c.id) && ss.Table.Row(c.id).State != claims.Dismissed
-	if isUsable && (err == nil || len(c.news) > 0) {
+	if isUsable && (err == nil || len(news) > 0) {
 		return true
 	}
 
 	ss.endPursuit(c)
-	if c.origin == fromHint && !c.wasConnected { // its address may have been wrong, so another source may report it again
+	if c.origin == fromHint && !ss.wasSource(c.id) { // its address may have been wrong, so another source may report it again
 		delete(ss.candidates, c.id)
 	}
 	return false
@@ -147,8 +150,7 @@ func (ss *SourceSet) isHearsay(c *candidate) bool {
 
 // The caller holds ss.mu.
 func (ss *SourceSet) endPursuit(c *candidate) {
-	c.isPursued = false
-	c.prospect = notExpected
+	c.dialer = nil
 	ss.changed.Ring()
 }
 
@@ -196,7 +198,7 @@ func (ss *SourceSet) reachCandidate(ctx context.Context, c *candidate) error {
 		err = ss.connectCandidate(ctx, c)
 	}
 
-	wasAccepted := errors.Is(err, node.ErrSlow) || claims.HasBrokenHandshake(err)
+	wasAccepted := errors.Is(err, node.ErrSlow) || node.LossOf(err) == node.ErrBroken
 	isConnected := err == nil || ss.engine.node.Connected(c.id) // Connect also waits for the protocols of the peer
 	if isConnected || (wasAccepted && !ss.isHearsay(c)) {       // without a handshake, any program may have accepted
 		ss.Table.RecordDial(ss.engine.node, c.id)
@@ -225,10 +227,10 @@ func (ss *SourceSet) connectCandidate(ctx context.Context, c *candidate) error {
 	defer cancel()
 
 	ss.mu.Lock()
-	c.endDial = cancel
+	c.dialer.endDial = cancel
 	p := ss.Table.AddrInfo(c.id)
 	select {
-	case <-c.news: // this dial makes use of it
+	case <-c.dialer.news: // this dial makes use of it
 	default:
 	}
 	ss.mu.Unlock()
@@ -238,7 +240,7 @@ func (ss *SourceSet) connectCandidate(ctx context.Context, c *candidate) error {
 
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	c.endDial = nil
+	c.dialer.endDial = nil
 	return err
 }
 
@@ -258,9 +260,8 @@ func (ss *SourceSet) startDialBeside(ctx context.Context, p peer.AddrInfo, endEa
 func (ss *SourceSet) addRemote(c *candidate, r *Remote) (expected int64) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	r.monitor = monitorState{isReconnected: c.wasConnected, removed: make(chan struct{})}
-	c.wasConnected = true
-	c.prospect = notExpected
+	r.monitor = monitorState{isReconnected: ss.wasSource(c.id), removed: make(chan struct{})}
+	c.dialer.owesTrial = false
 	ss.faults.forgetFailure(c.id)
 
 	ss.live = append(ss.live, r) // if Close was called meanwhile, it waits for this dial and then also closes r
@@ -277,19 +278,15 @@ func (ss *SourceSet) addRemote(c *candidate, r *Remote) (expected int64) {
 func (ss *SourceSet) recordLoss(p peer.ID, err error) {
 	defer ss.changed.Ring()
 	ss.Table.RecordFailure(p, err)
-	if !errors.As(err, new(*report.CorruptError)) {
+	switch {
+	case ss.Table.Row(p).HasSaidGoodbye():
+		ss.faults.recordFailure(p, node.ErrGoodbye.Mark(report.Errorf("%s has stopped sharing", ss.Table.Mention(p))))
+	case !errors.As(err, new(*report.CorruptError)):
 		ss.faults.recordFailure(p, report.Errorf("%s: %w", p, err))
 	}
 
-	c := ss.candidates[p]
-	switch {
-	case c == nil || !c.isPursued:
-	case ss.Table.IsAwaited(p, ss.Terms()):
-		c.prospect = awaited
-	case len(c.news) > 0:
-		c.prospect = beingTried
-	default:
-		c.prospect = notExpected
+	if c := ss.candidates[p]; c != nil && c.dialer != nil {
+		c.dialer.owesTrial = len(c.dialer.news) > 0 && !ss.Table.IsAwaited(p, ss.Terms())
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -28,7 +28,7 @@ const (
 	waitNoticeAfter = time.Second
 )
 
-var errSilent = claims.Mark(fmt.Errorf("it no longer responds: %w", report.ErrUnreachable), claims.ErrSilence)
+var errSilent = node.ErrSilent.Mark(fmt.Errorf("it no longer responds: %w", report.ErrUnreachable))
 
 // monitorState is what a SourceSet records in a Remote.
 type monitorState struct {
@@ -76,7 +76,11 @@ func (ss *SourceSet) monitorUntilDropped(ctx context.Context, r *Remote) {
 
 // noteWaitingSoon tells the user that the download waits for p, unless the timer is stopped, or there is another source.
 func (ss *SourceSet) noteWaitingSoon(p peer.ID) *time.Timer {
-	return time.AfterFunc(waitNoticeAfter, func() {
+	delay := waitNoticeAfter
+	if ss.Table.Row(p).HasSaidGoodbye() {
+		delay = 0
+	}
+	return time.AfterFunc(delay, func() {
 		if !ss.hasSourceBesides(p) {
 			ss.Table.NoteWaiting(ss.Meter, p, ss.Terms())
 		}

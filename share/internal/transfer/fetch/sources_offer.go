@@ -38,26 +38,26 @@ const (
 // peersMax has the number of peers of each origin that one download admits. Hints have further limits; see hintCounter.
 var peersMax = [originCount]int{TriedMax, providersMax, TriedMax, 2 * hintsMax, askersMax, holdersMax, TriedMax}
 
-// prospect is whether a download expects a peer to become a source.
-type prospect int
-
-const (
-	notExpected prospect = iota
-	beingTried           // it is dialled for the first time, or after news of it
-	awaited              // it was lost, and the table has not given it up
-)
-
-// candidate is a peer that was offered to the download. SourceSet.mu guards it. Its row in the table says when it is dialled.
+// candidate is a peer that was offered to the download. SourceSet.mu guards it. The state of the peer is its row in the table.
 type candidate struct {
-	id           peer.ID
-	origin       origin
-	prospect     prospect
-	wasConnected bool
-	isKeptSilent bool // it counts for keptSilentMax
+	id     peer.ID
+	origin origin
+	dialer *dialer // nil: keepConnected is not running
+}
 
-	isPursued bool               // keepConnected is running
+// dialer is the means to steer one run of keepConnected.
+type dialer struct {
 	news      chan struct{}      // capacity 1; ends the pause before the next dial
 	endDial   context.CancelFunc // nil: no dial is running
+	owesTrial bool               // the download waits for the result of one dial, whatever the row says
+}
+
+// isBeingTried reports whether c is dialled for the first time, or after news of it.
+func (c *candidate) isBeingTried() bool { return c.dialer != nil && c.dialer.owesTrial }
+
+// isAwaited reports whether c was lost, and the table has not given it up. The caller holds ss.mu.
+func (ss *SourceSet) isAwaited(c *candidate) bool {
+	return c.dialer != nil && !c.isBeingTried() && !ss.hasSource(c.id) && ss.Table.IsAwaited(c.id, ss.Terms())
 }
 
 // TryPeer dials a peer that may be a source, unless it was tried before. It does not wait. ctx is the context
@@ -93,14 +93,14 @@ func (ss *SourceSet) offerPeerLocked(ctx context.Context, p peer.AddrInfo, from 
 		ss.Table.RecordHeard(p.ID)
 	}
 	hasNewAddr := ss.Table.Claim(p) // that of a link may be outdated
-	isBack := from == fromLAN && c.prospect != beingTried && claims.MayBeClosing(ss.Table.Row(p.ID).Err)
-	isCalledUp := (from == fromSpares || from == fromGuide) && !c.isPursued
+	isBack := from == fromLAN && !c.isBeingTried() && claims.MayBeClosing(ss.Table.Row(p.ID).Err)
+	isCalledUp := (from == fromSpares || from == fromGuide) && c.dialer == nil
 	if from == fromGuide || (isCalledUp && c.origin != fromGuide) {
 		c.origin = from
 	}
 
-	if hasNewAddr && c.endDial != nil {
-		ss.startDialBeside(ctx, p, c.endDial)
+	if hasNewAddr && c.dialer != nil && c.dialer.endDial != nil {
+		ss.startDialBeside(ctx, p, c.dialer.endDial)
 	}
 	if isNew || hasNewAddr || isBack || isCalledUp {
 		ss.dialSoon(ctx, c)
@@ -131,25 +131,23 @@ func (ss *SourceSet) admitPeer(p peer.AddrInfo, from origin) *candidate {
 	}
 
 	ss.admitted[from]++
-	ss.candidates[p.ID] = &candidate{id: p.ID, origin: from, news: make(chan struct{}, 1)}
+	ss.candidates[p.ID] = &candidate{id: p.ID, origin: from}
 	return ss.candidates[p.ID]
 }
 
 // dialSoon makes the download dial c without a pause, and wait for the result. The caller holds ss.mu.
 func (ss *SourceSet) dialSoon(ctx context.Context, c *candidate) {
-	wasDismissed := c.wasConnected && ss.Table.Row(c.id).State == claims.Dismissed
+	wasDismissed := ss.wasSource(c.id) && ss.Table.Row(c.id).State == claims.Dismissed
 	if ss.closed || wasDismissed || ss.hasSource(c.id) {
 		return
 	}
-	if c.prospect == notExpected {
-		c.prospect = beingTried
-	}
 
-	if c.isPursued {
-		chans.TrySend(c.news, struct{}{})
+	if c.dialer != nil {
+		c.dialer.owesTrial = !ss.isAwaited(c)
+		chans.TrySend(c.dialer.news, struct{}{})
 		return
 	}
-	c.isPursued = true
+	c.dialer = &dialer{news: make(chan struct{}, 1), owesTrial: true}
 	ss.startTask(context.WithoutCancel(ctx), func(ctx context.Context) { ss.keepConnected(ctx, c) }) // the next file needs it too
 }
 
@@ -211,4 +209,9 @@ func (ss *SourceSet) dialSparePeers(ctx context.Context) (anyDialled bool) {
 // hasSource reports whether p is a source. The caller holds ss.mu.
 func (ss *SourceSet) hasSource(p peer.ID) bool {
 	return slices.ContainsFunc(ss.live, func(s Source) bool { return s.Peer() == p && s.Via() != report.ViaLocal })
+}
+
+// wasSource reports whether p is a source of this download, or has been one. The caller holds ss.mu.
+func (ss *SourceSet) wasSource(p peer.ID) bool {
+	return ss.hasSource(p) || slices.ContainsFunc(ss.dropped, func(r *Remote) bool { return r.id == p })
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -24,7 +25,7 @@ const (
 // sources.
 func (ss *SourceSet) reachIfProvider(ctx context.Context, c *candidate, isFirst bool) error {
 	ss.mu.Lock()
-	isDue := c.origin == fromDHT && c.prospect == beingTried && ss.hasRoomFor(c)
+	isDue := c.origin == fromDHT && c.isBeingTried() && ss.hasRoomFor(c)
 	ss.mu.Unlock()
 	if !isDue {
 		return nil
@@ -42,12 +43,10 @@ func (ss *SourceSet) forgetIfOneOfMany(c *candidate) (isForgotten bool) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 
-	if c.isKeptSilent || c.wasConnected || c.prospect != notExpected {
-		return false
+	isSilent := func(c *candidate) bool {
+		return c.origin == fromDHT && !c.isBeingTried() && ss.Table.Row(c.id).State == claims.Unreached && !ss.wasSource(c.id)
 	}
-	if ss.search.silent < keptSilentMax {
-		ss.search.silent++
-		c.isKeptSilent = true
+	if !isSilent(c) || len(ss.listCandidates(isSilent)) <= keptSilentMax {
 		return false
 	}
 
@@ -64,8 +63,8 @@ func (ss *SourceSet) awaitAttempt(ctx context.Context, id peer.ID) (isUseful boo
 		changed := ss.changed.Next()
 		ss.mu.Lock()
 		c := ss.candidates[id]
-		isOver := c == nil || c.prospect != beingTried || ss.closed
-		isUseful = c != nil && (c.wasConnected || ss.isSpare(id))
+		isOver := c == nil || !c.isBeingTried() || ss.closed
+		isUseful = c != nil && (ss.wasSource(id) || ss.isSpare(id))
 		ss.mu.Unlock()
 
 		if isOver || chans.Await(ctx, changed) != nil {

@@ -13,7 +13,6 @@ import (
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/providers"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -43,7 +42,6 @@ type searchState struct {
 	othersFrom   time.Time           // time from which peers outside the local network may be dialled
 	unidentified []peer.AddrInfo     // peers of which only an address is known, where none has answered
 	unasked      int                 // the most providers that had no turn in one search
-	silent       int                 // number of providers that are kept although their first dial has failed
 
 	wasRollCalled bool        // searchOnceMore has started a search
 	absent        node.Absent // result of its last roll call
@@ -199,7 +197,7 @@ func (ss *SourceSet) searchOnceMore(ctx context.Context, id content.ID) (started
 	defer ss.mu.Unlock()
 	again := ss.search.wasRollCalled
 	need := SearchAgain + roundMin
-	if claims.IsTimeout(ss.faults.chooseFailure()) {
+	if node.LossOf(ss.faults.chooseFailure()) == node.ErrSilent {
 		need += DialMax
 	}
 	if ss.closed || (again && !hasSearchTime(ctx, need)) {

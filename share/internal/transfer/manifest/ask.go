@@ -64,25 +64,21 @@ func (a Answer) CheckWhole() error {
 // program is too old for its version, or if the manifest is not valid now according to this machine's clock.
 // An invalid manifest, or an error of fn, ends the request.
 //
-// If p hangs up before fn was called, Ask tries again as package claims decides for a command without patience, and then
-// returns ErrHungUp.
+// If the connection breaks before fn was called, Ask tries again as package claims decides for a command without patience.
 func Ask(ctx context.Context, n *node.Node, p peer.AddrInfo, q wire.MetaRequest, fn func(report.Manifest, node.Envelope, Provenance) error) (Answer, error) {
 	return AskAndRecord(ctx, n, claims.NewTable(nil), p, q, fn)
 }
 
 // AskAndRecord is like Ask, and records the outcome in the table of a command, which may then wait for p.
 func AskAndRecord(ctx context.Context, n *node.Node, table *claims.Table, p peer.AddrInfo, q wire.MetaRequest, fn func(report.Manifest, node.Envelope, Provenance) error) (end Answer, err error) {
-	for isFirst := true; ; isFirst = false {
+	mayBeTakenOver := false // another command may be about to replace the peer, so a dial may fail for a moment
+	for {
 		err = n.Connect(ctx, p)
-		if err == nil || n.Connected(p.ID) || claims.HasBrokenHandshake(err) { // Connect also waits for the protocols of p
+		if err == nil || n.Connected(p.ID) || node.LossOf(err) == node.ErrBroken { // Connect also waits for the protocols of p
 			table.RecordDial(n, p.ID)
 		}
-
-		switch {
-		case err == nil:
+		if err == nil {
 			end, err = AskConnected(ctx, n, p, q, fn)
-		case !isFirst || wire.IsHangUp(err):
-			err = fmt.Errorf("%w: %w", ErrHungUp, err)
 		}
 
 		switch {
@@ -94,7 +90,8 @@ func AskAndRecord(ctx context.Context, n *node.Node, table *claims.Table, p peer
 		}
 
 		table.RecordFailure(p.ID, err)
-		if !errors.Is(err, ErrHungUp) || table.AwaitTurn(ctx, p.ID, claims.Terms{}, nil) != nil {
+		mayBeTakenOver = mayBeTakenOver || node.LossOf(err) == node.ErrBroken
+		if !mayBeTakenOver || len(end.read) > 0 || table.AwaitTurn(ctx, p.ID, claims.Terms{}, nil) != nil {
 			return end, err
 		}
 	}
@@ -106,15 +103,9 @@ var errAnswered = claims.Mark(errors.New("device responded"), claims.ErrRefusal)
 // ErrBusy is returned if the peer is too busy to answer.
 var ErrBusy = claims.Mark(errors.New("the device is busy"), claims.ErrOverload)
 
-// ErrHungUp is returned if the peer has ended the connection or the stream without an answer.
-var ErrHungUp = errors.New("the connection was closed")
-
 // AskConnected is like Ask, but for a peer that is already connected.
 func AskConnected(ctx context.Context, n *node.Node, p peer.AddrInfo, q wire.MetaRequest, fn func(report.Manifest, node.Envelope, Provenance) error) (Answer, error) {
 	s, err := n.Open(ctx, p.ID, wire.MetaProtocol, node.OpenOptions{Relay: true})
-	if err != nil && ctx.Err() == nil && (!n.Connected(p.ID) || wire.IsHangUp(err)) {
-		err = fmt.Errorf("%w: %w", ErrHungUp, err)
-	}
 	if err != nil {
 		return Answer{}, err
 	}
@@ -136,8 +127,8 @@ func AskConnected(ctx context.Context, n *node.Node, p peer.AddrInfo, q wire.Met
 	case err == nil || corrupt:
 	case ctx.Err() != nil:
 		err = ctx.Err()
-	case len(end.read) == 0 && (s.Conn().IsClosed() || wire.IsHangUp(err)):
-		err = fmt.Errorf("%w: %w", ErrHungUp, err)
+	case err == io.EOF, err == io.ErrUnexpectedEOF: // p has closed the stream before its last line
+		err = node.ErrBroken
 	}
 	return end, err
 }
@@ -188,7 +179,7 @@ func Read(s io.ReadWriter, q wire.MetaRequest, fn func(report.Manifest, node.Env
 // *report.CorruptError.
 func readAnswerLine(in *bufio.Reader) (wire.MetaAnswer, *report.Scope, error) {
 	line, err := wire.ReadLine(in)
-	if errors.Is(err, wire.ErrLineTooLong) || errors.Is(err, io.ErrUnexpectedEOF) {
+	if errors.Is(err, wire.ErrLineTooLong) {
 		return wire.MetaAnswer{}, nil, &report.CorruptError{Reason: err.Error()}
 	}
 	if err != nil {

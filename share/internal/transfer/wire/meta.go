@@ -105,7 +105,7 @@ func ReadLine(r *bufio.Reader) ([]byte, error) {
 	if errors.Is(err, bufio.ErrBufferFull) || len(line) > MetaLineMax+1 {
 		return nil, ErrLineTooLong
 	}
-	if errors.Is(err, io.EOF) && len(line) > 0 {
+	if err == io.EOF && len(line) > 0 {
 		err = io.ErrUnexpectedEOF
 	}
 	if err != nil {
