@@ -25,7 +25,7 @@ import (
 var (
 	onlyStory   = flag.String("story", "", "TestInterruptions tells only this story")
 	onlyMessage = flag.Int("message", 0, "TestInterruptions cuts only after the message with this number")
-	onlyOutage  = flag.String("cut", "", "TestInterruptions makes only this kind of cut: 6s, 45s or reset; none shows what depends on chance")
+	onlyOutage  = flag.String("cut", "", "TestInterruptions makes only this kind of cut: 6s, 45s, reset, close or half; none shows what depends on chance")
 	sampleSize  = flag.Int("sample", 0, "number of cuts in each story of TestInterruptions; 0: as many as TESTS asks for; -1: all")
 	showsLogs   = flag.Bool("logs", false, "like -screens, but TestInterruptions also prints each message and the debug logs of the peers")
 )
@@ -38,6 +38,8 @@ const (
 	shortSilence outage = "6s"
 	longSilence  outage = "45s"
 	reset        outage = "reset"
+	closing      outage = "close"
+	halfMessage  outage = "half" // the connections close in the middle of the next message
 )
 
 var silences = map[outage]time.Duration{shortSilence: 6 * time.Second, longSilence: 45 * time.Second}
@@ -105,7 +107,7 @@ func (s cutStory) compareCuts(t *testing.T) {
 
 // chooseCuts returns the cuts that the flags and the set of tests ask for, in the order of their messages.
 func chooseCuts(t *testing.T, s cutStory, messages int) (cuts []cut) {
-	outages := []outage{shortSilence, longSilence, reset}
+	outages := []outage{shortSilence, longSilence, reset, closing, halfMessage}
 	if only := outage(*onlyOutage); only == noOutage || slices.Contains(outages, only) {
 		outages = []outage{only}
 	} else if only != "" {

@@ -140,9 +140,14 @@ func (g *telling) checkForSpin() {
 func (g *telling) beginOutage(d *device) {
 	g.transcript.add("", fmt.Sprintf("CUT of %s after message %d: %s", d.name, g.messages, g.cut.outage))
 	g.outageEndAt = time.Now().Add(silences[g.cut.outage])
-	if g.cut.outage == reset {
+	switch g.cut.outage {
+	case reset:
 		d.machine.ResetConnections()
-	} else {
+	case closing:
+		d.machine.CloseConnections()
+	case halfMessage:
+		d.machine.CloseInsideMessage()
+	default:
 		d.machine.Silence(silences[g.cut.outage])
 	}
 }

@@ -1,6 +1,7 @@
 package wires
 
 import (
+	"io"
 	"syscall"
 	"time"
 )
@@ -53,15 +54,44 @@ func (m *Machine) Silence(length time.Duration) {
 }
 
 // ResetConnections breaks the connections with other machines. Both ends can still read what has arrived. New ones work at once.
-func (m *Machine) ResetConnections() {
+func (m *Machine) ResetConnections() { m.endConnections(syscall.ECONNRESET) }
+
+// CloseConnections is like ResetConnections, but both ends read a regular end, as if a tunnel between them had closed.
+func (m *Machine) CloseConnections() { m.endConnections(io.EOF) }
+
+// CloseInsideMessage calls CloseConnections when half of the next message from or to the machine has arrived.
+func (m *Machine) CloseInsideMessage() {
+	m.internet.mu.Lock()
+	defer m.internet.mu.Unlock()
+	m.closesInsideMessage = true
+}
+
+func (m *Machine) endConnections(err error) {
 	m.internet.mu.Lock()
 	defer m.internet.mu.Unlock()
 	for c := range m.conns {
 		if c.link != nil {
-			c.in.end(syscall.ECONNRESET)
-			c.out.end(syscall.ECONNRESET)
+			c.in.end(err)
+			c.out.end(err)
 		}
 	}
+}
+
+// takeClosingMachine returns the end of l for which CloseInsideMessage is due, or nil.
+func (l *link) takeClosingMachine() *Machine {
+	if l == nil {
+		return nil
+	}
+
+	l.caller.internet.mu.Lock()
+	defer l.caller.internet.mu.Unlock()
+	for _, m := range []*Machine{l.caller, l.callee} {
+		if m.closesInsideMessage {
+			m.closesInsideMessage = false
+			return m
+		}
+	}
+	return nil
 }
 
 // isCutOffFrom reports whether a silence parts two machines. The caller holds internet.mu.

@@ -167,6 +167,12 @@ func (c *conn) Read(p []byte) (int, error) {
 }
 
 func (c *conn) Write(p []byte) (int, error) {
+	if m := c.link.takeClosingMachine(); m != nil {
+		c.out.put(p[:len(p)/2], nil)
+		m.CloseConnections()
+		return len(p), nil
+	}
+
 	if !c.out.put(p, nil) {
 		return 0, &net.OpError{Op: "write", Net: c.local.Network(), Err: os.NewSyscallError("write", syscall.EPIPE)}
 	}

@@ -74,7 +74,8 @@ type Machine struct {
 	sockets   map[uint16]*udpSocket
 	conns     map[*conn]bool // the open TCP connections
 
-	silentUntil time.Time
+	silentUntil         time.Time
+	closesInsideMessage bool
 }
 
 // AddMachine returns a new machine, which is on no network.
