@@ -1,15 +1,18 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/report"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -180,11 +183,25 @@ func (s *Server) awaitRetry(ctx context.Context, t *transfer, err error, wait ti
 	return true
 }
 
+// findDeviceIn returns the first device that an error names, or "".
+func findDeviceIn(err error) peer.ID {
+	for _, part := range report.SentenceOf(err) {
+		if part.Device != "" {
+			return part.Device
+		}
+	}
+	return ""
+}
+
 // markWaiting marks the transfer t as waiting for its sources. The returned channel is closed when the user pauses,
 // resumes or cancels t, or immediately if t was already cancelled.
 func (ts *transfers) markWaiting(t *transfer, cause error) (changed <-chan struct{}) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
+	if t.progress.Phase != share.PhaseWaiting {
+		t.progress.Waits = ""
+	}
+	t.awaited = cmp.Or(t.offer.From, findDeviceIn(cause), t.what.Publisher)
 	t.progress.Phase = share.PhaseWaiting
 	t.progress.Rate = 0
 	t.progress.ETA = 0

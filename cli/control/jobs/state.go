@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node/chans"
@@ -45,6 +46,7 @@ type transfer struct {
 	savedDir  bool // the download has saved a directory at path
 	failure   *fault.Error
 	obstacle  *fault.Error            // see Transfer.Obstacle
+	awaited   peer.ID                 // see Transfer.Awaited
 	stop      context.CancelCauseFunc // cancels the current attempt; nil before the first one
 	changed   chans.Bell              // rings when the user pauses, resumes or cancels the transfer
 	cancelled bool                    // the user has cancelled the transfer
@@ -315,6 +317,10 @@ func (t *transfer) describeTransfer() *Transfer {
 		Again: t.state == TransferFailed && t.req.Detached, Beside: t.beside, Yielding: p.Yielding && t.state == TransferRunning}
 	if t.state == TransferRunning && p.Phase == share.PhaseWaiting {
 		line.Obstacle = t.obstacle
+	}
+	seeking := []share.Phase{share.PhaseGroup, share.PhaseLAN, share.PhaseDHT, share.PhaseDialling, share.PhaseWaiting}
+	if t.state == TransferRunning && slices.Contains(seeking, p.Phase) {
+		line.Awaited = t.awaited
 	}
 	if t.failure != nil {
 		line.Problem = t.failure.Message

@@ -156,6 +156,8 @@ type Transfer struct {
 
 	// why the download waits for its next attempt, such as a full disk; left out: it does not wait, or for a source
 	Obstacle *fault.Error `json:"obstacle,omitempty"`
+	// while the download has no source: the device that its last attempt could not reach; left out: none is known
+	Awaited peer.ID `json:"awaited,omitempty"`
 
 	Again bool `json:"again,omitempty"` // true: the transfer has failed, and can be started again
 	// Alternative absolute path to save as. It is set if the download failed because another file already

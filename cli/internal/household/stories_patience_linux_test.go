@@ -88,6 +88,7 @@ func TestBackgroundGetWaitsForASharerWhoIsOff(t *testing.T) {
 		if list := g.expect(bob, exitDone, "transfers"); regexp.MustCompile(`failed.*film\.mp4`).MatchString(list) {
 			g.t.Errorf("the waiting download is listed as failed:\n%s", list)
 		}
+		g.expect(bob, exitDone, "transfers", `film\.mp4 +waiting for ann`)
 
 		time.Sleep(longOutage + 6*time.Minute)
 		g.expectFile(filepath.Join(bob.dir, "film.mp4"), "the film")

@@ -60,18 +60,26 @@ func (d Devices) TransferRow(t jobs.Transfer) []string {
 		parts = append(parts, queuedText(t.Waits))
 	case share.PhasePreparing:
 		parts = append(parts, t.Waits)
-	case share.PhaseWaiting:
-		if t.Obstacle == nil {
-			parts = append(parts, "waiting for "+cmp.Or(t.Waits, "a device that has it"))
-		}
 	}
 	if t.Obstacle != nil {
 		parts = append(parts, t.Obstacle.Message)
+	} else if t.Phase == share.PhaseWaiting || t.Awaited != "" {
+		parts = append(parts, "waiting for "+d.nameAwaited(t))
 	}
 	if t.Problem != "" {
 		parts = append(parts, t.Problem)
 	}
 	return []string{t.ID, "down", state, transferDoneText(t), Rate(t.Rate), name, strings.Join(parts, "  ")}
+}
+
+func (d Devices) nameAwaited(t jobs.Transfer) string {
+	switch {
+	case t.Waits != "":
+		return t.Waits
+	case t.Awaited != "":
+		return d.Peer(t.Awaited, d.Aliases[t.Awaited])
+	}
+	return "a device that has it"
 }
 
 func transferDoneText(t jobs.Transfer) string {
