@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gofrs/flock"
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 
@@ -93,6 +94,7 @@ type CommandOptions struct {
 	SyncsAll  bool   // the command is about all synced folders
 
 	PrepareStop func(again bool, port uint16) (stop func(), err error) // see control.Config; set by connect.RunWithRestarts
+	Turn        *flock.Flock                                           // the right to start the next peer; set by connect.RunWithRestarts
 
 	peersInRequest   bool // the command's request contains the peers, so a daemon asks them as well
 	webPageInRequest bool // the command's request contains the web page, so a daemon uses it as well

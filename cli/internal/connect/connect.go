@@ -3,8 +3,8 @@
 // both cases the command gets a [Session], and sends the same requests of package control.
 //
 // Most commands call [RunCommand], or [Run] if they need the settings first. A command whose work lasts until Ctrl-C calls
-// [RunAndStay]. start.go decides which peer is used, and peer.go puts a peer together from the packages node, share, coord
-// and control.
+// [RunAndStay]. start.go decides which peer is used, turn.go which command starts the next one, and peer.go puts a peer together
+// from the packages node, share, coord and control.
 package connect
 
 import (
@@ -51,6 +51,7 @@ func RunCommand(con *console.Console, cmd *cobra.Command, need Need, fn func(con
 // partial file. If fn can't be repeated safely, it must return another error.
 func Run(ctx context.Context, con *console.Console, s *config.Settings, need Need, fn func(context.Context, *Session) error) error {
 	var earlier config.PeerSettings // of the last peer that the command has used
+	var last api.Hello              // of that peer, if another command has started it
 	for retries := 1; ; retries++ {
 		use, err := connectOrStartPeer(ctx, con, s, need, earlier)
 		if err != nil {
@@ -77,6 +78,12 @@ func Run(ctx context.Context, con *console.Console, s *config.Settings, need Nee
 			}
 			use.Close()
 			replaced = errors.Is(err, errPeerReplaced)
+
+			hello := use.Hello()
+			if hello.Temporary && (hello.PID != last.PID || !hello.Started.Equal(last.Started)) {
+				retries = 0 // it has ended with its command, and any number of commands may do so
+			}
+			last = hello
 		}
 		if time.Since(began) > homeWait {
 			retries = 0
@@ -93,7 +100,8 @@ func Run(ctx context.Context, con *console.Console, s *config.Settings, need Nee
 	}
 }
 
-// retriesMax is how many peers in a row may stop within homeWait before a command gives up.
+// retriesMax is how many attempts in a row may break off within homeWait before a command gives up, for example because its
+// request crashes a daemon.
 const retriesMax = 10
 
 // RunOwnPeer runs a peer from OpenPeer or OpenExclusivePeer, and calls fn with it. It closes the peer when fn has

@@ -25,10 +25,14 @@ func RunWithRestarts(con *console.Console, cmd *cobra.Command, run RunPeerFunc) 
 	if err != nil {
 		return err
 	}
+	turn := findTurn(s)
+	defer turn.release()
+
 	var earlier *config.Settings
 	for again := false; ; again = true {
 		ctx, stop := context.WithCancel(cmd.Context())
-		r := &restarter{read: func() (*config.Settings, error) { return config.Read(con, cmd) }, running: s, stop: stop}
+		r := &restarter{read: func() (*config.Settings, error) { return config.Read(con, cmd) }, running: s, turn: turn, stop: stop}
+		s.Turn = turn.lock
 		s.PrepareStop = r.prepareStop
 		up, err := run(ctx, s, again)
 		stop()
@@ -52,6 +56,7 @@ func RunWithRestarts(con *console.Console, cmd *cobra.Command, run RunPeerFunc) 
 type restarter struct {
 	read    func() (*config.Settings, error)
 	running *config.Settings
+	turn    turn
 	stop    func()
 
 	mu         sync.Mutex
@@ -76,6 +81,10 @@ func (r *restarter) prepareStop(restart bool, apiPort uint16) (stop func(), err 
 		next.API = same.API // an open web interface knows this port, which may have been a random one
 	}
 	return func() {
+		if restart {
+			r.turn.take() // if another command has it, that one is about to find or to replace this peer
+		}
+
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.next = next

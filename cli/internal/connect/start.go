@@ -33,20 +33,29 @@ const waitNoteAfter = time.Second
 
 // connectOrStartPeer returns the running peer if it meets the need, and otherwise opens one in this process. A temporary peer
 // that can do too little is replaced. If its commands can't continue with the new peer, connectOrStartPeer waits for them.
+// While another command has the turn, it waits for the peer of that one.
 // earlier has the settings of a peer whose work the new one continues, or is nil.
 func connectOrStartPeer(ctx context.Context, con *console.Console, s *config.Settings, need Need, earlier config.PeerSettings) (*Session, error) {
 	began := time.Now()
 	noted := false
 	deadline := began.Add(homeWait)
+	turn := findTurn(s)
+	defer turn.release()
+
 	for range retry.Attempts(ctx, homeRetry) {
 		client, err := con.Connect(ctx, s.Home)
+		mayWait := time.Now().Before(deadline)
 		switch {
 		case err == nil && need.isMetBy(client.Hello()):
 			return &Session{Client: client, Settings: s}, nil
+		case err == nil && !turn.take() && mayWait:
+			client.Close()
+			continue
 		case err == nil:
 			replaced, busy := replaceTemporaryPeer(ctx, client, s, need)
 			client.Close()
 			if busy != "" {
+				turn.release()
 				if !noted && time.Since(began) >= waitNoteAfter {
 					noted = true
 					con.PrintNote("p2pshare starts when process %d, which is still %s", client.Hello().PID, busy)
@@ -59,7 +68,10 @@ func connectOrStartPeer(ctx context.Context, con *console.Console, s *config.Set
 			}
 		case !errors.Is(err, api.ErrNoPeer):
 			return nil, err
+		case !turn.takeIfInUse() && mayWait:
+			continue
 		}
+
 		use, err := startPeer(ctx, con, s, need, earlier)
 		if !errors.Is(err, node.ErrHomeLocked) || time.Now().After(deadline) {
 			return use, err
@@ -148,7 +160,8 @@ func awaitOtherCommands(ctx context.Context, con *console.Console, peer *control
 // starts a peer again.
 const replacementMax = 5 * time.Second
 
-// AwaitReplacementPeer waits a few seconds for the peer that replaces the last one of this command.
+// AwaitReplacementPeer waits a few seconds for the peer that replaces the last one of this command. That is needed because
+// releases up to 0.6.0 take no turn.
 func AwaitReplacementPeer(ctx context.Context, con *console.Console, home string) {
 	ctx, cancel := context.WithTimeout(ctx, replacementMax)
 	defer cancel()

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/p2pshare/p2pshare/node/testset"
 )
@@ -135,4 +136,22 @@ func startFollow(d desk, name string) (*command, func()) {
 		d.expect(d.bob, exitDone, "add "+name)
 		d.awaitFile(d.ann, name+"/new", "new")
 	}
+}
+
+func TestDownloadOutlivesManyPeers(t *testing.T) {
+	testset.Long(t, "takes much processor time")
+	tellStory(t, func(w *world) {
+		d := newDesk(w)
+		add, _ := startAdd(d, "note")
+		_, check := startGet(d, "film")
+
+		// Each add replaces the peer that get has started when the previous add ended.
+		for range 12 {
+			d.interrupt(add)
+			time.Sleep(time.Second)
+			add, _ = startAdd(d, "note")
+			time.Sleep(time.Second)
+		}
+		check()
+	})
 }
