@@ -393,7 +393,8 @@ func (s *Server) removeShare(r *http.Request, req RemoveRequest, out *api.Stream
 	out.Begin(api.ContentTypeLines)
 	shares, err := s.cfg.Library.LookupTyped(req.What, req.Path)
 	for _, sh := range shares {
-		removed, err := s.cfg.Library.Remove(r.Context(), sh.Path)
+		// The answer must be complete even if this peer stops, because a second request would find no share.
+		removed, err := s.cfg.Library.Remove(context.WithoutCancel(r.Context()), sh.Path)
 		for _, sh := range removed {
 			removed := &Removed{Name: sh.Name, ID: sh.ID, Path: sh.Path, Offers: s.withdrawFromOffers(r.Context(), sh)}
 			if stillIn, _ := s.cfg.Library.FoldersServing(sh.Path); len(stillIn) > 0 { // the removal has succeeded all the same

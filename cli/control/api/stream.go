@@ -195,13 +195,22 @@ func (s *Stream) End(last Event, err error) {
 	case err != nil && s.begun:
 		s.Fail(err)
 	case err != nil:
-		WriteError(s.w, err)
+		failRequest(s.w, s.r, err)
 	case last != nil:
 		if !s.begun {
 			s.Begin(ContentTypeLines)
 		}
 		s.Send(last)
 	}
+}
+
+// failRequest answers with an error. If the request has failed only because this peer stops, it breaks the connection as
+// AbortIfCutOff does, because the client would take the error for its own Ctrl-C.
+func failRequest(w http.ResponseWriter, r *http.Request, err error) {
+	if r.Context().Err() != nil && errors.Is(err, context.Canceled) {
+		panic(http.ErrAbortHandler)
+	}
+	WriteError(w, err)
 }
 
 // AbortIfCutOff breaks the connection with a panic if the request's context has ended. The context ends when the client
@@ -301,7 +310,7 @@ func Objects[T any](get func(r *http.Request) (T, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		v, err := get(r)
 		if err != nil {
-			WriteError(w, err)
+			failRequest(w, r, err)
 			return
 		}
 		WriteJSON(w, v)

@@ -1,6 +1,7 @@
 package sharing
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -75,7 +76,7 @@ func newRemoveAllAttempt(con *console.Console) func(context.Context, *connect.Se
 const rmHints = 10
 
 // newRemoveAttempt returns a function that stops sharing the arguments of rm. It reports errors and continues. If
-// the daemon stops, a second call continues with the remaining arguments. With mayBeGone, an argument that is not shared is no
+// the daemon stops, a second call continues with the unanswered arguments. With mayBeGone, an argument that is not shared is no
 // error, because it may have ended together with another spelling.
 func newRemoveAttempt(con *console.Console, whats []string, mayBeGone bool) func(context.Context, *connect.Session) error {
 	few := len(whats) <= rmHints
@@ -98,12 +99,11 @@ func newRemoveAttempt(con *console.Console, whats []string, mayBeGone bool) func
 			}
 			return removed, err
 		}
-		printResult := func(_ string, removed []api.Event, err error) error {
+		var unanswered []string
+		var stopped error
+		printResult := func(arg string, removed []api.Event, err error) error {
 			if err != nil && ctx.Err() != nil {
 				return ctx.Err()
-			}
-			if connect.IsDaemonStopped(err) {
-				return err
 			}
 			for _, e := range removed {
 				printRemoved(con, e)
@@ -118,15 +118,19 @@ func newRemoveAttempt(con *console.Console, whats []string, mayBeGone bool) func
 					inFolders = append(inFolders, r)
 				}
 			}
-			if err != nil {
+			switch {
+			case connect.IsDaemonStopped(err): // the other requests may still get their answers
+				unanswered = append(unanswered, arg)
+				stopped = err
+			case err != nil:
 				con.ReportError(err)
 			}
 			return nil
 		}
 		for len(whats) > 0 {
 			n, err := connect.RunConcurrently(ctx, whats[:min(len(whats), connect.BatchMax)], remove, printResult)
-			whats = whats[n:]
-			if err != nil {
+			whats = append(unanswered, whats[n:]...)
+			if err := cmp.Or(err, stopped); err != nil {
 				return err
 			}
 		}
