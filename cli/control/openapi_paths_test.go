@@ -163,7 +163,7 @@ var describedOperations = map[string]describedOperation{
 		params: []object{needed(query("id", "string", "of the offer"))}, body: offers.OfferRequest{}, answer: offers.OfferChanged{}, lines: []any{offers.OfferChanged{}}},
 	"POST " + jobs.PathReceive: {id: "receive", tag: "sending", about: "Get what a code leads to, or an offer of the inbox; with ask, what others send with a new code. The answer comes when it is saved, or with detached at once. With ask, the answer of one object has the code, and the rest is detached.",
 		body: jobs.ReceiveRequest{}, answer: api.Received{}, later: offers.Offered{},
-		lines: []any{api.Progress{}, api.Note{}, api.Warning{}, offers.Offered{}, offers.WrongCode{}, api.Done{}, api.Received{}}, frames: []any{api.Progress{}, api.Note{}, offers.Offered{}, api.Data{}, api.Done{}, api.Received{}}},
+		lines: []any{api.Progress{}, api.Note{}, api.Warning{}, offers.Offered{}, offers.WrongCode{}, jobs.Retrying{}, api.Done{}, api.Received{}}, frames: []any{api.Progress{}, api.Note{}, offers.Offered{}, api.Data{}, api.Done{}, api.Received{}}},
 	"GET " + offers.PathInbox: {id: "listInbox", tag: "sending", about: "List what is offered to this peer.",
 		params: []object{query("watch", "boolean", "of a stream: true: go on with a line for each offer that comes or changes, until the connection closes")},
 		answer: listAnswer{"InboxList"}, lines: []any{share.Offer{}}},

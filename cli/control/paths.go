@@ -4,6 +4,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/access"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/groups"
+	"github.com/p2pshare/p2pshare/cli/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/control/links"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 )
@@ -54,4 +55,5 @@ var eventKinds = []api.Event{
 	new(ReachQuestionsNow),
 	new(groups.Drained), new(groups.Copied), new(groups.Sealed),
 	new(links.ServingLink), new(offers.Offered), new(offers.Opened), new(offers.Reach), new(offers.WrongCode), new(offers.Taking), new(offers.Delivered), new(offers.Declined),
+	new(jobs.Retrying),
 }

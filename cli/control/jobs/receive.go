@@ -37,8 +37,17 @@ type ReceiveRequest struct {
 	// true: answer with the offer, and download it in the background, even if the peer restarts. It can't be
 	// combined with Offer, Target, Stream or Force.
 	Detached bool `json:"detached,omitempty"`
+	// with Offer: true: after a failure, send the event "retrying" and try again, until the offer ends
+	Retries bool `json:"retries,omitempty" older:"omit"`
 	AskRequest
 }
+
+// Retrying reports that an attempt to download an offer has failed, and that another one follows.
+type Retrying struct {
+	Cause *fault.Error `json:"cause"` // why the attempt has failed
+}
+
+func (*Retrying) Event() string { return "retrying" }
 
 // receiveFiles answers POST /receive. It checks the request, begins the answer, and chooses among the four ways to receive.
 func (s *Server) receiveFiles(ctx context.Context, g *errgroup.Group, r *http.Request, req ReceiveRequest, out *api.Stream) (api.Event, error) {
@@ -110,6 +119,8 @@ func (r ReceiveRequest) checkCombination() error {
 		return fault.Errorf(fault.Usage, "either a code or an offer is needed")
 	case r.Detached && (hasOffer || r.Dir == "" || r.Target != "" || r.Force):
 		return fault.Errorf(fault.Usage, "detached goes with a code and a dir, and nothing that exists is replaced")
+	case r.Retries && (hasCode || r.Stream):
+		return fault.Errorf(fault.Usage, "retries goes with an offer that is saved")
 	case r.Stream == saves:
 		return fault.Errorf(fault.Usage, "it is either saved in a dir or streamed")
 	}
@@ -154,7 +165,7 @@ func (s *Server) receiveFromInbox(ctx context.Context, req ReceiveRequest, out *
 	defer s.activeOffers.Delete(req.Offer)
 
 	offer, err := s.cfg.Offers.Accept(offers.InboxRequest{ID: req.Offer, Dir: req.Dir, Always: req.Always})
-	// If the download fails, the user must accept the offer again. It does not continue in the background.
+	// If the request ends first, the user must accept the offer again. It does not continue in the background.
 	defer s.cfg.Library.ReleaseOffer(req.Offer)
 	if err != nil {
 		return nil, err
@@ -255,8 +266,16 @@ func (s *Server) downloadOfferForClient(ctx context.Context, out *api.Stream, re
 		options.Output = out
 	}
 
-	_, err := s.runPausable(ctx, t, func(ctx context.Context) (share.Got, error) {
-		return s.attemptOfferDownload(ctx, t, options)
+	run := s.runPausable
+	if req.Retries {
+		run = s.retryUntilDone
+	}
+	_, err := run(ctx, t, func(ctx context.Context) (share.Got, error) {
+		got, err := s.attemptOfferDownload(ctx, t, options)
+		if req.Retries && err != nil && ctx.Err() == nil && s.shouldRetry(t, err) {
+			out.Send(&Retrying{fault.Of(err).WithHint("p2pshare tries again, until the sender ends the offer")})
+		}
+		return got, err
 	})
 	return t.tally, s.transfers.explainCancel(t, err)
 }

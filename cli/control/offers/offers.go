@@ -175,12 +175,14 @@ func (s *Server) endOffer(r *http.Request, req OfferRequest) (api.Event, error) 
 	return &OfferChanged{s.RereadSent(before)}, nil
 }
 
+const keyNoOffer = "error.no_offer"
+
 // explainUnknownOffer rewords the error about an unknown offer for the user. It returns other errors unchanged.
 func explainUnknownOffer(err error, id string) error {
-	if e := fault.Of(err); e.Code != fault.NotFound {
+	if e := fault.Of(err); e.Code != fault.NotFound || e.Key == keyNoOffer {
 		return e
 	}
-	return fault.Errorf(fault.NotFound, "there is no offer %q", share.Escape(id)).WithKey("error.no_offer", nil).WithHint("p2pshare inbox lists what is offered to this device")
+	return fault.Errorf(fault.NotFound, "there is no offer %q", share.Escape(id)).WithKey(keyNoOffer, nil).WithHint("p2pshare inbox lists what is offered to this device")
 }
 
 // Lines returns offers together with their links for browsers. It leaves out the offers that belong to a link of
@@ -266,9 +268,15 @@ func (s *Server) changeInbox(r *http.Request, req InboxRequest) (_ api.Event, er
 
 // Accept accepts an offer to this peer, and determines where it is saved.
 func (s *Server) Accept(req InboxRequest) (share.Offer, error) {
-	if _, ok := s.FindInbox(req.ID); !ok {
+	switch o, ok := s.FindInbox(req.ID); {
+	case !ok:
 		return share.Offer{}, explainUnknownOffer(share.ErrNotFound, req.ID)
+	case o.State == share.OfferEnded:
+		return share.Offer{}, fault.Errorf(fault.NotFound, "the sender has withdrawn this offer").WithKey(keyNoOffer, nil).WithHint("ask the sender to send it again")
+	case !o.State.Open():
+		return share.Offer{}, fault.Errorf(fault.NotFound, "this offer is %s", o.State).WithKey(keyNoOffer, nil)
 	}
+
 	dir := cmp.Or(req.Dir, s.cfg.Folder.Path())
 	if dir == "" {
 		return share.Offer{}, fault.Errorf(fault.Refused, "no folder is set for accepted files").WithHint("name one: folder in config.toml, or --folder DIR").OfKind("no_folder")

@@ -16,10 +16,20 @@ import (
 
 // ReportError prints an error with its hints. The first error also sets the exit code of the command.
 func (c *Console) ReportError(err error) {
-	e := c.addOfflineHint(fault.Of(err))
+	c.RecordFailure(fault.Of(err).Code)
+	c.PrintError(err)
+}
+
+// RecordFailure sets the exit code of the command, unless an earlier error has set it.
+func (c *Console) RecordFailure(code fault.Code) {
 	if c.ExitCode == fault.Done || c.ExitCode == fault.Partial {
-		c.ExitCode = e.Code
+		c.ExitCode = code
 	}
+}
+
+// PrintError is ReportError for an error from which the command may recover. It sets no exit code.
+func (c *Console) PrintError(err error) {
+	e := c.addOfflineHint(fault.Of(err))
 	if c.JSON {
 		c.EmitJSON(e.OfKind("")) // omit the kind of the error, which only the web interface needs
 	}

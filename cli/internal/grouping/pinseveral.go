@@ -95,7 +95,7 @@ type severalPins struct {
 	waits bool // the requests wait for the copies
 	pin   pinFunc
 
-	turn       turn // guards pin and the fields below
+	turn       console.Turn // guards pin and the fields below
 	con        *console.Console
 	isFinished []bool // for each argument: its result or error was printed
 	pinned     int
@@ -103,7 +103,7 @@ type severalPins struct {
 }
 
 func newSeveralPins(con *console.Console, whats []string, waits bool, pin pinFunc) *severalPins {
-	return &severalPins{whats: whats, waits: waits, pin: pin, turn: make(turn, 1), con: con, isFinished: make([]bool, len(whats))}
+	return &severalPins{whats: whats, waits: waits, pin: pin, turn: console.NewTurn(), con: con, isFinished: make([]bool, len(whats))}
 }
 
 // pinUnfinished is called again if the daemon stops, and then skips the arguments that have a result.
@@ -121,8 +121,8 @@ func (p *severalPins) pinUnfinished(ctx context.Context, use *connect.Session) (
 		hasTurn := make(chan struct{})
 		requests.Go(func() error {
 			defer close(line.done)
-			p.turn.take()
-			defer p.turn.release()
+			p.turn.Take()
+			defer p.turn.Release()
 			close(hasTurn)
 
 			if err := p.pinArgument(ctx, use, i); err != nil {
@@ -202,19 +202,12 @@ func affectsAllRequests(err error) bool {
 	return fault.Of(err).Code == fault.NoQuorum || connect.IsDaemonStopped(err)
 }
 
-// turn is the right to use the terminal. It has the capacity 1. It is no mutex, because virtual time in tests stands still while
-// a goroutine waits for a mutex.
-type turn chan struct{}
-
-func (t turn) take()    { t <- struct{}{} }
-func (t turn) release() { <-t }
-
 // yieldingClient sends the requests of one argument. The caller of Pin has the turn, also in on and after the call. Once the
 // pin exists, other arguments get the turn between the events.
 type yieldingClient struct {
 	use  *connect.Session
 	con  *console.Console
-	turn turn
+	turn console.Turn
 	what string
 }
 
@@ -222,7 +215,7 @@ func (c yieldingClient) Pin(ctx context.Context, req groups.PinRequest, on func(
 	isWaiting := false
 	done, err := c.use.Pin(ctx, req, func(e api.Event) {
 		if isWaiting {
-			c.turn.take()
+			c.turn.Take()
 		}
 
 		if progress, ok := e.(*groups.Copied); ok && progress.RoomMade == nil {
@@ -233,12 +226,12 @@ func (c yieldingClient) Pin(ctx context.Context, req groups.PinRequest, on func(
 		}
 
 		if isWaiting {
-			c.turn.release()
+			c.turn.Release()
 		}
 	})
 
 	if isWaiting {
-		c.turn.take()
+		c.turn.Take()
 	}
 	return done, err
 }

@@ -146,7 +146,15 @@ func ReceiveCode(con *console.Console, cmd *cobra.Command, code string, f Downlo
 		})
 	}
 	err = connect.Run(ctx, con, s, connect.NeedNetwork, func(ctx context.Context, use *connect.Session) error {
-		return receiveOffer(ctx, con, s, use, req, con.IsInteractive())
+		out := console.NewResumingWriter(con.IO.Out)
+		show := &receivePrinter{con: con, settings: s, progress: con.NewProgress(), stream: req.Stream}
+		show.progress.Streaming = req.Stream
+
+		received, err := receiveFromAnywhere(ctx, con, use, req, out, show)
+		if connect.IsDaemonStopped(err) && out.Written > 0 {
+			err = fault.Errorf(fault.Failed, "the running p2pshare stopped in the middle of the stream").WithHint("run the same command again")
+		}
+		return show.printEnd(ctx, req, received, err, con.IsInteractive())
 	})
 	if req.Target == "" { // without a target, a name that is taken gets a number
 		return err
@@ -181,34 +189,6 @@ func (f *DownloadFlags) makeRequest(cmd *cobra.Command) (req jobs.ReceiveRequest
 		req.Target = path
 	}
 	return req, err
-}
-
-func receiveOffer(ctx context.Context, con *console.Console, s *config.Settings, use *connect.Session, req jobs.ReceiveRequest, mayAsk bool) error {
-	out := console.NewResumingWriter(con.IO.Out)
-	show := &receivePrinter{con: con, settings: s, progress: con.NewProgress(), stream: req.Stream}
-	show.progress.Streaming = req.Stream
-	received, err := receiveFromAnywhere(ctx, con, use, req, out, show)
-	show.progress.EraseBar()
-	if show.printSum != nil {
-		show.printSum()
-	}
-	if connect.IsDaemonStopped(err) && out.Written > 0 {
-		return fault.Errorf(fault.Failed, "the running p2pshare stopped in the middle of the stream").WithHint("run the same command again")
-	}
-	if err != nil && !show.offered {
-		return err
-	}
-	if err != nil {
-		return console.WithResumeHint(err, req.Stream)
-	}
-	show.printReceived(received)
-	if received.Items == 0 && req.Target != "" {
-		con.PrintNote("only this text was sent, so %s was not written", share.Escape(req.Target))
-	}
-	if mayAsk && req.Dir != "" && show.saved != nil {
-		return askToReplace(ctx, con, show.saved, show.onlyName)
-	}
-	return nil
 }
 
 func receiveInBackground(ctx context.Context, con *console.Console, s *config.Settings, client *control.Client, req jobs.ReceiveRequest) error {
@@ -262,6 +242,35 @@ func (r *receivePrinter) printEvent(e api.Event) {
 		return
 	}
 	r.progress.PrintEvent(e)
+}
+
+// printEnd prints the result of a request, or returns its error with a hint.
+func (r *receivePrinter) printEnd(ctx context.Context, req jobs.ReceiveRequest, received *api.Received, err error, mayAsk bool) error {
+	r.endLines()
+	if err != nil && !r.offered {
+		return err
+	}
+	if err != nil {
+		return console.WithResumeHint(err, req.Stream)
+	}
+
+	r.printReceived(received)
+	if received.Items == 0 && req.Target != "" {
+		r.con.PrintNote("only this text was sent, so %s was not written", share.Escape(req.Target))
+	}
+	if mayAsk && req.Dir != "" && r.saved != nil {
+		return askToReplace(ctx, r.con, r.saved, r.onlyName)
+	}
+	return nil
+}
+
+// endLines removes the progress bar, and sums up the files that were saved so far.
+func (r *receivePrinter) endLines() {
+	r.progress.EraseBar()
+	if r.printSum != nil {
+		r.printSum()
+		r.printSum = nil
+	}
 }
 
 func (r *receivePrinter) printReceived(received *api.Received) {
