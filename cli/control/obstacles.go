@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -24,7 +23,7 @@ const echoTestAge = 2 * time.Second
 
 // echoTest is the last test whether this peer receives its own multicasts.
 type echoTest struct {
-	running sync.Mutex
+	running chan struct{}             // has an element during a test; no mutex, because the test waits
 	ended   time.Time                 // guarded by running
 	began   atomic.Pointer[time.Time] // of the last test that has ended; nil: none
 
@@ -58,8 +57,8 @@ func (s *Server) testBootstrapPeers(ctx context.Context) {
 func (s *Server) testLAN(ctx context.Context) (began time.Time) {
 	t := &s.echoTest
 	n := s.cfg.Node
-	t.running.Lock()
-	defer t.running.Unlock()
+	t.running <- struct{}{}
+	defer func() { <-t.running }()
 	if time.Since(t.ended) < echoTestAge {
 		return *t.began.Load()
 	}
