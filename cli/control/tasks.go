@@ -48,6 +48,9 @@ func (t *tasks) trackCommandRequests(next http.Handler) http.Handler {
 		}
 		task := api.NewTask(r)
 		defer t.addTask(task)()
+		if t.running.Err() != nil || r.Context().Err() != nil {
+			panic(http.ErrAbortHandler) // this peer stops, so the command must begin its work with the next one
+		}
 		next.ServeHTTP(w, r.WithContext(api.WithTask(r.Context(), task)))
 	})
 }

@@ -73,6 +73,7 @@ func (p pairing) String() string {
 // usualPairings are in each sample, because they have shown faults.
 var usualPairings = []string{
 	"gets,add,off,first-at-work",
+	"add,send,starts,first-at-work",
 	"rm,pin,restarts,lead0",
 	"receive,ls,restarts,at-work",
 }
