@@ -161,7 +161,14 @@ func readAndCheckFormat(dir string) (int, error) {
 	path := filepath.Join(dir, formatFile)
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return 0, checkUsableAsHome(dir)
+		refusal := checkUsableAsHome(dir)
+		if refusal == nil {
+			return 0, nil
+		}
+		data, err = os.ReadFile(path) // the files may be those of another process, which has just made the data directory
+		if err != nil {
+			return 0, refusal
+		}
 	}
 	if err != nil {
 		return 0, explainUnusableHome(dir, err)

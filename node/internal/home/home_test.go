@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -42,6 +43,23 @@ func TestOpenMakesANewHome(t *testing.T) {
 	entries, err := os.ReadDir(dir)
 	if err != nil || len(entries) != 2 {
 		t.Errorf("home holds %v, %v, want format and lock", entries, err)
+	}
+}
+
+func TestOpenOfANewHomeByManyAtOnce(t *testing.T) {
+	for range 200 {
+		dir := t.TempDir()
+		var opening sync.WaitGroup
+		for range 4 {
+			opening.Go(func() {
+				h, err := Open(dir)
+				if err != nil && !errors.As(err, new(*HomeLockedError)) {
+					t.Error(err)
+				}
+				h.Close()
+			})
+		}
+		opening.Wait()
 	}
 }
 
