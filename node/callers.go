@@ -41,11 +41,15 @@ func (n *Node) IsLocal(p peer.ID) bool {
 	})
 }
 
-// WasHeardByMulticast reports whether p can have found this peer without being given its address.
+// WasHeardInTunnel reports whether a tunnel has carried multicast between p and this peer. p then needs nobody to give it the address.
 //
 // It is for p2pshare itself, and may change.
-func (n *Node) WasHeardByMulticast(p peer.ID) bool {
-	return n.lan.Load().Has(p) || n.callers.heard.has(p)
+func (n *Node) WasHeardInTunnel(p peer.ID) bool { return n.callers.heard.has(p) }
+
+func (n *Node) recordHeard(p peer.ID, from netip.Addr) {
+	if len(n.Tunnels()) > 0 && n.RouteTo(from).Tunnel.IsValid() {
+		n.callers.heard.add(p)
+	}
 }
 
 // isRouter reports whether a has the address of a router that leads to the internet.
@@ -61,7 +65,7 @@ type privateCallers struct {
 	changed Bell
 
 	// A peer that runs for one command does not announce itself on the local network, so it is no neighbor.
-	heard  recentPeers // they have sent a multicast
+	heard  recentPeers // see WasHeardInTunnel
 	askers recentPeers // they have asked on the local network for something that this peer has
 }
 

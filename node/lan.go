@@ -96,7 +96,7 @@ func (n *Node) openLAN() *neighbors.Network {
 		Visitor:    n.cfg.Role == RoleVisitor,
 		Listens:    n.host.Network().ListenAddresses,
 		Match:      n.match,
-		Heard:      n.callers.heard.add,
+		Heard:      n.recordHeard,
 		Machine:    n.cfg.Machine,
 		Log:        n.log,
 	})

@@ -79,9 +79,16 @@ func TestSharesStayOutOfALaterTunnel(t *testing.T) {
 
 			// The bootstrap peer stores the records of names, and its user can read them.
 			const listNames = `grep -rhaoP '"content":"\K[^"]+' "$P2PSHARE_HOME/dht" | base64 -d`
-			if stored := server.awaitScreen(listNames, "home-open"); strings.Contains(stored, "home-plain") || strings.Contains(stored, "home-local") {
-				t.Errorf("the bootstrap peer in the tunnel has these names:\n%s", stored)
+			checkStored := func(awaited string) {
+				if stored := server.awaitScreen(listNames, awaited); strings.Contains(stored, "home-plain") || strings.Contains(stored, "home-local") {
+					t.Errorf("the bootstrap peer in the tunnel has these names:\n%s", stored)
+				}
 			}
+			checkStored("home-open")
+
+			// A withdrawal also has the name.
+			ann.typeLine(0, "p2pshare rm home-plain && p2pshare rm home-local && p2pshare rm home-open")
+			checkStored(`"withdrawn":true`)
 		})
 	}
 }
@@ -94,8 +101,10 @@ func TestTunnelWithMulticastRevealsNoShare(t *testing.T) {
 	ann.typeLine(0, "echo 1 >notes-early; p2pshare add notes-early")
 	daemon.End(t, os.Interrupt)
 
-	annAt, _ := tunnelKinds["IPv4 subnet"].connect(nw, ann, bob)
-	ann.Serve(t, "daemon", "--listen", "4001")
+	tunnelKinds["IPv4 subnet"].connect(nw, ann, bob)
+	neighbor := newShellUser(t, bob.Netns)
+	neighbor.Serve(t, "daemon") // it has greeted before Ann's daemon starts
+	annsID := ann.Serve(t, "daemon").ID()
 	ann.typeLine(0, "echo 2 >notes-late; p2pshare add notes-late")
 
 	for _, line := range []string{"p2pshare lan", "p2pshare find notes"} {
@@ -103,8 +112,26 @@ func TestTunnelWithMulticastRevealsNoShare(t *testing.T) {
 			t.Errorf("%s shows a share that is older than the tunnel:\n%s", line, screen)
 		}
 	}
-	bob.typeLine(0, "! p2pshare get notes-early")
-	bob.typeLine(0, "p2pshare get notes-early --peer "+annAt)
+	for _, user := range []shellUser{neighbor, bob} {
+		user.typeLine(0, "p2pshare get "+annsID+"/notes-late")
+		user.typeLine(0, "! p2pshare get notes-early && ! p2pshare get "+annsID+"/notes-early")
+	}
+}
+
+func TestHousemateCallsThroughATunnelWithoutMulticast(t *testing.T) {
+	t.Parallel()
+	nw := lab.NewNetwork(t)
+	ann := newShellUser(t, nw.LAN(1)[0])
+	ann.Serve(t, "daemon", "--listen", "4001")
+	ann.typeLine(0, "echo 1 >notes; p2pshare add notes")
+
+	bob := newShellUser(t, ann.Netns)
+	bob.expect(0, "p2pshare lan", "notes")
+
+	bob.Netns = nw.Host("away")
+	annAt, _ := tunnelKinds["IPv4 subnet"].connect(nw, ann, bob)
+	nw.RunIn(bob.Netns, "ip", "link", "set", "tun0", "multicast", "off")
+	bob.typeLine(0, "p2pshare get notes --peer "+annAt)
 }
 
 func TestAddNamesTheTunnelsThatCount(t *testing.T) {

@@ -48,7 +48,6 @@ func (s *Server) answerList(ctx context.Context, w io.Writer, q wire.MetaRequest
 			return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: "unknown cursor"})
 		}
 	}
-	from = from.Browsing()
 	to := from.Audiences() // before the turn, because this may wait for the asker
 	return s.lists.answerExclusively(ctx, w, func(page io.Writer) error { return s.writePage(page, before, from, to, q.All) })
 }

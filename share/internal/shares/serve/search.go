@@ -27,7 +27,6 @@ func (s *Server) answerSearch(ctx context.Context, w io.Writer, request wire.Met
 	if err := q.Check(); err != nil {
 		return wire.WriteLine(w, wire.MetaAnswer{End: true, Error: err.Error()})
 	}
-	from = from.Browsing()
 	to := from.Audiences() // before the turn, because this may wait for the asker
 	end := wire.MetaAnswer{End: true}
 	var scanned search.Scanned

@@ -23,7 +23,7 @@ type Asker struct {
 	isProxied func() bool // the connection seems local, but comes through a port proxy
 	isMember  func() bool // the peer is in a group with this one
 	wasCalled func() bool // this peer has dialled it, or a relay has brought the two together
-	wasHeard  func() bool // it can have found this peer by multicast
+	wasHeard  func() bool // it can have found this peer by multicast through a tunnel
 
 	// addrs returns the IP addresses of the peer's connections. It is nil for a question by multicast.
 	addrs func() []netip.Addr
@@ -32,9 +32,8 @@ type Asker struct {
 	tunnels func() []netip.Prefix
 	routes  func() []node.Route
 
-	terms      *Terms // may be nil
-	knowsID    bool   // see ByID
-	isBrowsing bool   // see Browsing
+	terms   *Terms // may be nil
+	knowsID bool   // see ByID
 }
 
 // Asker returns the asker for a request that has arrived over a connection.
@@ -45,7 +44,7 @@ func (ru *Rules) Asker(p peer.ID, via node.Via) Asker {
 	a.isProxied = sync.OnceValue(func() bool { return !ru.Node.IsLocal(p) })
 	a.isMember = sync.OnceValue(func() bool { return ru.IsMember != nil && ru.IsMember(p) })
 	a.wasCalled = sync.OnceValue(func() bool { return ru.wasCalled(p) })
-	a.wasHeard = sync.OnceValue(func() bool { return ru.Node.WasHeardByMulticast(p) })
+	a.wasHeard = sync.OnceValue(func() bool { return ru.Node.WasHeardInTunnel(p) })
 	a.addrs = sync.OnceValue(func() []netip.Addr { return ru.listAddrs(p) })
 	a.tunnels = ru.Node.Tunnels
 	a.routes = sync.OnceValue(func() []node.Route { return ru.Node.ListLocalRoutes(p) })
@@ -74,7 +73,7 @@ func (ru *Rules) NeighborAsker(p peer.ID) Asker {
 
 // NeighborAskerAt returns the asker for a request that has arrived by multicast. Some tunnels carry multicast.
 func (ru *Rules) NeighborAskerAt(p peer.ID, from netip.Addr) Asker {
-	a := ru.NeighborAsker(p).Browsing()
+	a := ru.NeighborAsker(p)
 	a.wasHeard = func() bool { return true }
 	a.tunnels = ru.Node.Tunnels
 	a.routes = sync.OnceValue(func() []node.Route { return []node.Route{ru.Node.RouteTo(from)} })
@@ -85,12 +84,6 @@ func (ru *Rules) NeighborAskerAt(p peer.ID, from netip.Addr) Asker {
 // requests even for a paused or stopped share, because they copy pinned files from shares.
 func (a Asker) ByID() Asker {
 	a.knowsID = true
-	return a
-}
-
-// Browsing returns the asker for a request that a peer sends to all its neighbors, such as a list or a search.
-func (a Asker) Browsing() Asker {
-	a.isBrowsing = true
 	return a
 }
 
@@ -157,7 +150,7 @@ func (a Asker) isInOtherTunnel(s report.Share) bool {
 }
 
 // mayHaveAddress reports whether the asker is near, or may have been given this peer's address by its user. A far peer that this
-// one has dialled, for example for a link, was not. Neither was a peer in another tunnel that browses its neighbors.
+// one has dialled, for example for a link, was not. Neither was a peer to which another tunnel carries multicast.
 func (a Asker) mayHaveAddress(s report.Share) bool {
 	if a.Via != node.ViaLAN {
 		return !isTrue(a.wasCalled)
@@ -165,9 +158,7 @@ func (a Asker) mayHaveAddress(s report.Share) bool {
 	if !a.isInOtherTunnel(s) {
 		return true
 	}
-
-	needsNoAddress := a.isBrowsing && isTrue(a.wasHeard)
-	return !needsNoAddress && !isTrue(a.wasCalled)
+	return !isTrue(a.wasHeard) && !isTrue(a.wasCalled)
 }
 
 // isIn reports whether the asker is in an area. That is in doubt only while this peer is also on a network outside it.

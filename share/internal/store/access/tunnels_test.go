@@ -118,10 +118,11 @@ func TestPeerInAnotherTunnelIsTreatedAsFar(t *testing.T) {
 	}
 
 	a.wasHeard = func() bool { return true }
-	if !a.Allows(r) || a.Browsing().Allows(r) {
-		t.Error("if the tunnel carries multicast, it must get the share by its name, but in no list")
+	if a.Allows(r) {
+		t.Error("it gets the share, although it has found the address by multicast")
 	}
 
+	a.wasHeard = nil
 	a.wasCalled = func() bool { return true }
 	if a.Allows(r) {
 		t.Error("it gets the share, although it was not given the address")
