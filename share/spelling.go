@@ -1,9 +1,7 @@
 package share
 
 import (
-	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 
 	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
@@ -12,20 +10,7 @@ import (
 // AbsolutePath is like filepath.Abs, but ".." behind a symbolic link leads where it does for the system. The path need not exist.
 //
 // It is for p2pshare itself, and may change.
-func AbsolutePath(path string) (string, error) {
-	if runtime.GOOS == "windows" { // each drive has its own working directory
-		return filepath.Abs(path)
-	}
-	if filepath.IsAbs(path) { // the working directory may have been deleted
-		return spelling.Absolute(path, ""), nil
-	}
-
-	workDir, err := os.Getwd()
-	if err != nil {
-		return "", err
-	}
-	return spelling.Absolute(path, workDir), nil
-}
+func AbsolutePath(path string) (string, error) { return filepath.Abs(spelling.Disambiguate(path)) }
 
 // Contains reports whether the absolute path inner is the place outer, or lies inside it, under any spelling.
 //
@@ -64,6 +49,7 @@ func (l *Library) ReadSpellings(paths ...string) { l.catalog.ReadSpellings(paths
 
 // readPath calls ReadSpellings, and returns the clean path.
 func (l *Library) readPath(path string) string {
+	path = spelling.Disambiguate(path)
 	l.ReadSpellings(path)
 	return filepath.Clean(path)
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"strings"
 
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
@@ -40,7 +39,7 @@ func (pn *Pinner) PinPath(ctx context.Context, group report.GroupID, path string
 	if path == "" || o.Copies < 0 {
 		return report.Pinned{}, fmt.Errorf("the path is empty, or the number of copies is negative: %w", wire.ErrInvalid)
 	}
-	path, err := filepath.Abs(path)
+	path, err := share.AbsolutePath(path)
 	if err != nil {
 		return report.Pinned{}, err
 	}

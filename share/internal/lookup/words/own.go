@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -86,7 +87,7 @@ func (in *Interpreter) findAtPath(path string) ([]catalog.Record, error) {
 	if !filepath.IsAbs(path) {
 		return nil, nil
 	}
-	path = filepath.Clean(path)
+	path = spelling.Absolute(path, "")
 	if r, _, _ := in.Catalog.RowAt(path); r.Path != path { // otherwise its disk need not respond; RowOfPlace reports the error
 		in.Catalog.ReadSpellings(path)
 	}

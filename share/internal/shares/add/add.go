@@ -22,6 +22,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/listing"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/manifest"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -61,14 +62,14 @@ func (ad *Adder) Add(ctx context.Context, path string, o Options) (report.Share,
 func (ad *Adder) readSpellings(paths ...string) {
 	absolute := make([]string, len(paths))
 	for i, path := range paths {
-		absolute[i], _ = filepath.Abs(path) // the job reports the error
+		absolute[i], _ = filepath.Abs(spelling.Disambiguate(path)) // the job reports the error
 	}
 	ad.Catalog.ReadSpellings(absolute...)
 }
 
 // readExclusionsFor returns o with patterns in place of the paths in Exclude.
 func (o Options) readExclusionsFor(path string) Options {
-	if dir, err := filepath.Abs(path); err == nil { // the job reports the error
+	if dir, err := filepath.Abs(spelling.Disambiguate(path)); err == nil { // the job reports the error
 		o.Exclude = disk.ReadProgramExclusions(o.Exclude, dir)
 	}
 	return o
@@ -80,7 +81,7 @@ func (a *addJob) addPathForUser(ctx context.Context) (_ report.Share, unchangedK
 	if a.path == "" {
 		return report.Share{}, 0, fmt.Errorf("an empty path: %w", report.ErrNotShareable)
 	}
-	a.path, err = filepath.Abs(a.path)
+	a.path, err = filepath.Abs(spelling.Disambiguate(a.path))
 	if err != nil {
 		return report.Share{}, 0, err
 	}

@@ -43,6 +43,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/store/saving"
 	"github.com/p2pshare/p2pshare/share/internal/store/trust"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/claims"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
@@ -178,6 +179,8 @@ func (dl *Downloader) NewDownload(w names.What, o Options, table *claims.Table) 
 		AnyMirrors:  o.AnyMirrors,
 	}, sourceSet)
 
+	o.Dir = spelling.Disambiguate(o.Dir)
+	o.Target = spelling.Disambiguate(o.Target)
 	return &Download{
 		Downloader: dl,
 		Meter:      m,

@@ -48,6 +48,7 @@ func (c *Catalog) ReadSpellings(paths ...string) {
 
 // ReadRealPath calls ReadSpellings, and returns the real form of path. Followed and synced directories are stored under that form.
 func (c *Catalog) ReadRealPath(path string) string {
+	path = spelling.Disambiguate(path)
 	c.ReadSpellings(path)
 	return c.Spellings.Find(filepath.Clean(path)).Real()
 }

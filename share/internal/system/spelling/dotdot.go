@@ -30,6 +30,21 @@ func Absolute(path, workDir string) string {
 	return resolved
 }
 
+// Disambiguate returns a path that filepath.Clean, Abs and Dir read as the system does. That is path itself, unless ".." follows a link
+// to another place.
+func Disambiguate(path string) string {
+	if runtime.GOOS == "windows" || !strings.Contains(path, "..") {
+		return path
+	}
+
+	workDir, _ := os.Getwd() // after an error, only an absolute path can be used
+	cleaned, _ := filepath.Abs(path)
+	if meant := Absolute(path, workDir); cleaned != "" && meant != cleaned {
+		return meant
+	}
+	return path
+}
+
 // followParts joins the parts of an absolute path, and resolves the links before each "..".
 func followParts(parts []string) string {
 	path := "/"
