@@ -79,15 +79,15 @@ func ReadExclusions(ctx context.Context, texts, paths []string, workDir string) 
 	return e, nil
 }
 
-// DoubtfulPath is one of several paths that the user may want to stay out.
+// NamedPaths describes the paths of one command.
 //
 // It is for p2pshare itself, and may change.
-type DoubtfulPath struct {
-	Path   string
-	Reason DoubtReason
-	// Patterns has an element for each other path that would include Path. It is the patterns that keep Path out of that directory.
-	Patterns map[string][]string
-}
+type NamedPaths = exclusion.Command
+
+// Doubts is what the user of a command with several paths may want to stay out.
+//
+// It is for p2pshare itself, and may change.
+type Doubts = exclusion.Doubts
 
 // DoubtReason says why a path is doubtful.
 //
@@ -98,19 +98,29 @@ type DoubtReason = exclusion.Reason
 //
 // It is for p2pshare itself, and may change.
 const (
-	DoubtIgnored       = exclusion.Ignored       // an ignore file covers the path
-	DoubtRulesUnknown  = exclusion.RulesUnknown  // an ignore file above it can't be read
-	DoubtBesideExclude = exclusion.BesideExclude // it repeats or lies inside another path, and a text names an existing entry
-	DoubtMatched       = exclusion.Matched       // a text matches it as a pattern
+	DoubtIgnored         = exclusion.Ignored         // an ignore file covers the path
+	DoubtRulesUnknown    = exclusion.RulesUnknown    // an ignore file above it can't be read
+	DoubtBesideExclude   = exclusion.BesideExclude   // it repeats or lies inside another path, and a text names an existing entry
+	DoubtMatched         = exclusion.Matched         // a text matches it as a pattern
+	DoubtExcludedByShare = exclusion.ExcludedByShare // the patterns of a present or earlier share cover it
 )
 
-// FindDoubtfulPaths returns the absolute paths of a command that would overrule an exclusion, although the shell may have made them
-// from a wildcard. texts and workDir are as for ReadExclusions. A path that stands alone is never doubtful.
+// FindDoubts returns where the paths of a command would overrule an exclusion, although the shell may have made them from a wildcard.
+// A path that stands alone is never doubtful.
 //
 // It is for p2pshare itself, and may change.
-func FindDoubtfulPaths(paths, texts []string, workDir string) (doubtful []DoubtfulPath) {
-	for _, d := range exclusion.FindDoubts(paths, texts, workDir) {
-		doubtful = append(doubtful, DoubtfulPath(d))
-	}
-	return doubtful
+func FindDoubts(ctx context.Context, named NamedPaths) (Doubts, error) {
+	return exclusion.FindDoubts(ctx, named)
+}
+
+// SharedDir is a directory that the user shares or has shared, with its patterns.
+//
+// It is for p2pshare itself, and may change.
+type SharedDir = exclusion.SharedDir
+
+// ListSharedDirs returns the shared directories at and above some absolute paths.
+//
+// It is for p2pshare itself, and may change.
+func (l *Library) ListSharedDirs(dirs []string) ([]SharedDir, error) {
+	return returnResultIfOpen(l, func() ([]SharedDir, error) { return exclusion.ListSharedDirs(l.catalog, dirs) })
 }

@@ -83,6 +83,8 @@ var describedOperations = map[string]describedOperation{
 		params: []object{needed(query("what", "string", "any form that get takes")), query("literal", "boolean", "true: what is a name, whatever it looks like"), asked,
 			query("at", "string", "for a pinned name: list its newest complete version of this time (RFC 3339) or before")},
 		answer: listAnswer{"EntryList"}, lines: []any{Listed{}}},
+	"POST " + pathAround: {id: "listSharedDirs", tag: "shares", about: "List the directories at and above some paths that are or were shared, with what they leave out.",
+		body: SharedDirsRequest{}, answer: listAnswer{"SharedDirList"}, lines: []any{SharedDir{}}},
 	"GET " + pathReach: {id: "getReachQuestions", tag: "shares", about: "Return the questions whether shares may go farther than their user was told.",
 		params: []object{query("to", "string", "here or anywhere: return this question, also if it is not open"),
 			query("declined", "boolean", "true: with to, include the shares for which the user has declined it")}, answer: ReachQuestions{}},

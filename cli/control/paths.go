@@ -13,6 +13,7 @@ import (
 const (
 	pathShares    = "/api/v1/shares"
 	pathAddMany   = pathShares + "/many"
+	pathAround    = pathShares + "/around"
 	pathReach     = pathShares + "/reach"
 	pathEntries   = "/api/v1/entries"
 	pathPeers     = "/api/v1/peers"

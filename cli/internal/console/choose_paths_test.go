@@ -1,6 +1,7 @@
 package console
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"os"
@@ -8,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/p2pshare/p2pshare/share"
 )
 
 // enterNewDir creates files in a new working directory. Each is NAME, or NAME=TEXT, or NAME>TARGET for a link.
@@ -42,7 +45,8 @@ func chooseByEnter(t testing.TB, typed, excludes []string) (kept []string, scree
 	var in, out bufferTerminal
 	in.WriteString("\n")
 	con := New(IO{In: &in, Out: &out, Err: &out, Env: func(string) string { return "" }})
-	chosen, err := con.ChoosePaths(t.Context(), paths, excludes)
+	sharesNothing := func(context.Context, []string) ([]share.SharedDir, error) { return nil, nil }
+	chosen, err := con.ChoosePaths(t.Context(), share.NamedPaths{Paths: paths, Excludes: excludes, ListShared: sharesNothing})
 	if err != nil {
 		return []string{"refused"}, out.String()
 	}
@@ -65,7 +69,9 @@ func TestChoosePathsAsksOnlyAboutDoubtfulOnes(t *testing.T) {
 		asks                  bool
 		want                  string
 	}{
-		{"wildcard after --exclude", ". 2.raw", "1.raw", nil, true, ".[1.raw /2.raw]"},
+		{"wildcard after --exclude", ". 2.raw", "1.raw", nil, true, ".[1.raw /2.raw *.raw]"},
+		{"wildcard in a folder", "v1 v1/b.pem", "v1/tls.pem", []string{"v1/b.pem"}, true, "v1[/tls.pem /b.pem v1/*.pem /*.pem]"},
+		{"two of three names", ". 2.raw", "1.raw", []string{"3.raw"}, true, ".[1.raw /2.raw]"},
 		{"two names after --exclude", ". v1", "drafts", nil, true, ".[drafts /v1]"},
 		{"--exclude seen from the folder", "v1 v1/key", "tls.pem", nil, true, "v1[tls.pem /key]"},
 		{"two wildcards", "a.jpg 1.raw 2.raw 2.raw", "1.raw", nil, true, "a.jpg"},
@@ -77,12 +83,18 @@ func TestChoosePathsAsksOnlyAboutDoubtfulOnes(t *testing.T) {
 		{"link to an ignored file", "a.jpg best", "", []string{ignore, "best>key.pem"}, true, "a.jpg"},
 		{"ignored through a link", "a.jpg v1/key", "", []string{ignore, "cur>v1"}, true, "a.jpg"},
 		{"ignored by the folder beside it", ". key.pem", "", []string{ignore}, true, "."},
-		{"ignored from above the folder", "v1 v1/tls.pem", "", []string{ignore}, true, "v1[/tls.pem]"},
+		{"ignored from above the folder", "v1 v1/tls.pem", "", []string{ignore}, true, "v1[*.pem !public.pem /tls.pem]"},
+		{"ignored inside a folder", "a.jpg v1", "", []string{".p2pignore=*.pem\nv1/key\nv2/key"}, true, "a.jpg v1[*.pem /key]"},
+		{"one is brought back inside", "a.jpg v1", "", []string{ignore, "v1/.p2pignore=!ca.pem", "v1/ca.pem"}, true, "a.jpg v1[*.pem !public.pem !/ca.pem]"},
+		{"an exception beside --exclude", "a.jpg v1", "public.*", []string{ignore, "v1/public.pem"}, true, "a.jpg v1[public.* *.pem]"},
+		{"inside, through a link", "a.jpg v1", "", []string{".p2pignore=/cur/key", "cur>v1"}, true, "a.jpg v1[/key]"},
 		{"all are ignored", "key.pem drafts", "", []string{ignore}, true, "refused"},
 		{"unreadable rules", "a.jpg v1/key", "", []string{"v1/.p2pignore=\xff*"}, true, "a.jpg"},
 
 		{"alone", "key.pem", "", []string{ignore}, false, "key.pem"},
-		{"not covered", "a.jpg public.pem v1", "", []string{ignore}, false, "a.jpg public.pem v1"},
+		{"a folder alone", "v1", "", []string{ignore}, false, "v1"},
+		{"not covered", "a.jpg public.pem v2", "", []string{ignore, "v2/public.pem", "v2/.hidden.pem"}, false, "a.jpg public.pem v2"},
+		{"covered inside in any case", "a.jpg v1", "", []string{ignore, "v1/.p2pignore=tls.pem"}, false, "a.jpg v1"},
 		{"brought back below", "a.jpg v1/tls.pem", "", []string{ignore, "v1/.p2pignore=!tls.pem"}, false, "a.jpg v1/tls.pem"},
 		{"ignored and excluded", "a.jpg key.pem", "key.pem", []string{ignore}, false, "a.jpg"},
 		{"missing", "a.jpg no.pem", "", []string{ignore}, false, "a.jpg no.pem"},

@@ -45,7 +45,8 @@ copies need --replace.
 With - as the only WHAT, each line of standard input is a WHAT; to pin a
 program's output, save it as a file first. If one of several fails, the others
 are pinned, and the exit code is that of the first error. Among several paths as
-arguments, pin asks about those that a .p2pignore file covers.
+arguments, pin asks about those that a .p2pignore file or a share leaves out. A
+list on standard input gets a warning instead.
 
 With --sealed, the file and its name are encrypted, so members can't read them.
 Only this device, devices named with --reader and the owner of the recovery
@@ -84,7 +85,7 @@ phrase can open it.`,
 				if err := checkSeveralToPin(cmd, args); err != nil {
 					return err
 				}
-				args, err = dropIgnoredPaths(cmd.Context(), con, args)
+				args, err = dropIgnoredPaths(con, cmd, args, req.Hidden)
 				if err != nil {
 					return err
 				}

@@ -80,6 +80,9 @@ type pinList struct {
 	pending []string // lines that were read, and have no result yet
 	isAtEnd bool
 
+	judged    []string // the last line that warnOfDoubts has seen, so that a batch of one line does not stand alone
+	hasWarned bool
+
 	mu        sync.Mutex // guards con and the fields below while requests run
 	pinned    int
 	failed    int
@@ -108,6 +111,9 @@ func (l *pinList) pinLines(ctx context.Context, use *connect.Session) error {
 		if len(l.pending) == 0 {
 			return nil
 		}
+		if err := l.warnOfDoubts(ctx, use); err != nil {
+			return err
+		}
 
 		n, err := connect.RunConcurrently(ctx, chainEqualNames(l.pending), pin, report)
 		l.pending = l.pending[n:]
@@ -124,6 +130,18 @@ func (l *pinList) readBatch() {
 			l.pending = append(l.pending, strings.TrimSuffix(l.lines.Text(), "\r"))
 		}
 	}
+}
+
+// warnOfDoubts prints one warning for the whole list. It can't ask, because the answer would come from the list.
+func (l *pinList) warnOfDoubts(ctx context.Context, use *connect.Session) (err error) {
+	if l.hasWarned {
+		return nil
+	}
+
+	paths := makeAbsolutePaths(append(l.judged, l.pending...))
+	l.judged = []string{l.pending[len(l.pending)-1]}
+	l.hasWarned, err = l.con.WarnOfDoubts(ctx, share.NamedPaths{Paths: paths, Hidden: l.req.Hidden, ListShared: use.SharedDirs})
+	return err
 }
 
 type listLine struct {

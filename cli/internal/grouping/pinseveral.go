@@ -12,9 +12,11 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/groups"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/cli/internal/overlap"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -43,17 +45,27 @@ func checkSeveralToPin(cmd *cobra.Command, whats []string) error {
 	return nil
 }
 
-// dropIgnoredPaths returns the arguments without the paths that an ignore file covers, unless the user wants them.
-func dropIgnoredPaths(ctx context.Context, con *console.Console, whats []string) ([]string, error) {
+// makeAbsolutePaths returns a path for each argument. A name or an ID gives a missing path, which is never in doubt.
+func makeAbsolutePaths(whats []string) []string {
 	var here console.WorkingDir
 	paths := make([]string, len(whats))
 	for i, what := range whats {
 		if path, err := here.AbsolutePath(what); err == nil && what != "" { // otherwise its pin fails
-			paths[i] = path // a name or an ID gives a missing path, which is always kept
+			paths[i] = path
 		}
 	}
+	return paths
+}
 
-	kept, err := con.ChooseWholePaths(ctx, paths)
+// dropIgnoredPaths returns the arguments without the paths that an exclusion covers, unless the user wants them.
+func dropIgnoredPaths(con *console.Console, cmd *cobra.Command, whats []string, hidden bool) ([]string, error) {
+	s, err := config.Read(con, cmd)
+	if err != nil {
+		return nil, err
+	}
+
+	paths := makeAbsolutePaths(whats)
+	kept, err := con.ChooseWholePaths(cmd.Context(), share.NamedPaths{Paths: paths, Hidden: hidden, ListShared: overlap.NewLister(con, s)})
 	if err != nil {
 		return nil, err
 	}

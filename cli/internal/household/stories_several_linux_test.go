@@ -28,9 +28,94 @@ func TestUnquotedExcludeStaysOutOfAWatchedFolder(t *testing.T) {
 		w.refute(w.expect(ann, exitDone, "ls"), "diary")
 		w.expectDownload(bob, "pics", "pics/a.jpg")
 
-		w.saveFiles(ann, "pics/b.jpg pics/[2].raw pics/diary/june.txt")
+		w.saveFiles(ann, "pics/b.jpg pics/3.raw pics/[2].raw pics/diary/june.txt")
 		time.Sleep(11 * time.Minute)
 		w.expectDownload(bob, ann.id+"/pics", "pics/a.jpg", "pics/b.jpg")
+	})
+}
+
+func TestUnquotedExcludeReachesSubfolders(t *testing.T) {
+	tellStory(t, func(w *world) {
+		ann, bob := w.addServer("ann"), w.addServer("bob")
+		w.saveFiles(ann, "1.raw 2.raw pics/a.jpg pics/3.raw")
+
+		w.answerOnce(ann, "add 1.raw 2.raw pics --exclude 1.raw 2.raw", includeQuestion, "", exitDone)
+		w.expectDownload(bob, "pics", "pics/a.jpg")
+	})
+}
+
+func TestIgnoreFileReachesIntoSeveralWatchedFolders(t *testing.T) {
+	tellStory(t, func(w *world) {
+		synclab.SilenceNotifications(w.t)
+		ann, bob := w.addServer("ann"), w.addServer("bob")
+		w.saveFiles(ann, "docs/a.txt site/index.html site/tls.pem site/ca.pem site/drafts/1.txt")
+		w.saveFile(ann, ".p2pignore", "*.pem\n!ca.pem\n/site/drafts/\n")
+
+		w.answerOnce(ann, "add --watch docs site", includeQuestion, "", exitDone)
+		w.expectDownload(bob, "site", "site/ca.pem", "site/index.html")
+
+		w.saveFiles(ann, "docs/b.txt docs/new.pem")
+		time.Sleep(11 * time.Minute)
+		w.expectDownload(bob, "docs", "docs/a.txt", "docs/b.txt")
+	})
+}
+
+func TestSeveralPathsDoNotOverruleTheShareAboveThem(t *testing.T) {
+	for name, c := range map[string]struct{ dir, command, moved, to string }{
+		"present":           {dir: "pics/2026"},
+		"removed":           {dir: "pics/2026", command: "rm pics"},
+		"renamed":           {dir: "old/2026", moved: "pics", to: "old"},
+		"subfolder renamed": {dir: "pics/old", moved: "pics/2026", to: "pics/old"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tellStory(t, func(w *world) {
+				ann, bob := w.addServer("ann"), w.addServer("bob")
+				w.saveFiles(ann, "pics/2026/tax pics/2026/1.raw pics/2026/may/a.jpg pics/2026/may/2.raw")
+				w.expect(ann, exitDone, "add pics --exclude pics/2026/tax --exclude *.raw")
+				if c.command != "" {
+					w.expect(ann, exitDone, c.command)
+				}
+				if c.moved != "" {
+					w.moveFile(ann, c.moved, c.to)
+				}
+
+				w.answerOnce(ann, strings.ReplaceAll("add D/1.raw D/may D/tax", "D", c.dir), includeQuestion, "", exitDone)
+				shares := w.expect(ann, exitDone, "ls")
+				w.refute(shares, "tax")
+				w.refute(shares, "1.raw")
+				w.expectDownload(bob, "may", "may/a.jpg")
+
+				w.refute(w.expect(ann, exitDone, "add "+c.dir+"/tax"), "warning")
+			})
+		})
+	}
+}
+
+func TestNoDoubtAboutEntriesThatAShareAboveLeavesOut(t *testing.T) {
+	tellStory(t, func(w *world) {
+		synclab.SilenceNotifications(w.t)
+		ann, bob := w.addServer("ann"), w.addServer("bob")
+		w.saveFiles(ann, "work/a.txt work/site/index.html work/site/tls.pem")
+		w.saveFile(ann, "work/.p2pignore", "*.pem\n")
+		w.expect(ann, exitDone, "add work")
+
+		w.refute(w.expect(ann, exitDone, "add --watch work/a.txt work/site"), "although")
+		w.expectDownload(bob, "site", "site/index.html")
+	})
+}
+
+func TestListForPinGetsOneWarning(t *testing.T) {
+	tellStory(t, func(w *world) {
+		ann, nas := w.addServer("ann"), w.addServer("nas")
+		w.createGroup(ann, nas)
+		w.saveFiles(ann, "a.txt key.pem tls.pem")
+		w.saveFile(ann, ".p2pignore", "*.pem\n")
+
+		screen := w.awaitEnd(w.begin(ann, strings.NewReader("a.txt\nkey.pem\ntls.pem\n"), "pin", "-", "--replicas", "2"))
+		if count := strings.Count(screen, "warning: included although a .p2pignore file covers key.pem, tls.pem"); count != 1 {
+			w.t.Errorf("there are %d warnings, want 1:\n%s", count, screen)
+		}
+		w.expect(ann, exitDone, "pins", "a.txt", "key.pem", "tls.pem")
 	})
 }
 

@@ -27,6 +27,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/cli/internal/overlap"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -118,6 +119,9 @@ func runSend(con *console.Console, cmd *cobra.Command, paths []string, f sendFla
 	req, clean, err := makeSendRequest(ctx, con, paths, f)
 	defer clean()
 	if err != nil {
+		return err
+	}
+	if err := applyExclusions(ctx, con, s, f.exclude, &req); err != nil {
 		return err
 	}
 	if f.To != "" || f.Leave {
@@ -273,13 +277,12 @@ func makeSendRequest(ctx context.Context, con *console.Console, paths []string, 
 		}
 		req.Paths = append(req.Paths, path)
 	}
-	err = applyExclusions(ctx, con, f.exclude, &req)
-	return req, clean, err
+	return req, clean, nil
 }
 
 // applyExclusions gives each path of req its own patterns, and drops the paths that are left out whole.
-func applyExclusions(ctx context.Context, con *console.Console, typed []string, req *offers.SendRequest) error {
-	kept, err := con.ChoosePaths(ctx, req.Paths, typed)
+func applyExclusions(ctx context.Context, con *console.Console, s *config.Settings, typed []string, req *offers.SendRequest) error {
+	kept, err := con.ChoosePaths(ctx, share.NamedPaths{Paths: req.Paths, Excludes: typed, ListShared: overlap.NewLister(con, s)})
 	if err != nil {
 		return err
 	}

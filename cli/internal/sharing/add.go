@@ -21,6 +21,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/overlap"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/spf13/cobra"
 )
@@ -120,7 +121,7 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 	if err != nil {
 		return err
 	}
-	requests, err = applyExclusions(cmd.Context(), con, f.Exclude, requests)
+	requests, err = f.applyExclusions(cmd.Context(), con, s, requests)
 	if err != nil {
 		return err
 	}
@@ -289,12 +290,12 @@ func (f *addFlags) makeRequests(cmd *cobra.Command, paths []string) ([]control.A
 }
 
 // applyExclusions gives each request its own patterns, and drops the requests whose paths are left out whole.
-func applyExclusions(ctx context.Context, con *console.Console, typed []string, requests []control.AddRequest) (kept []control.AddRequest, _ error) {
-	var paths []string
+func (f *addFlags) applyExclusions(ctx context.Context, con *console.Console, s *config.Settings, requests []control.AddRequest) (kept []control.AddRequest, _ error) {
+	named := share.NamedPaths{Excludes: f.Exclude, Hidden: f.Hidden, Watch: f.Watch, ListShared: overlap.NewLister(con, s)}
 	for _, req := range requests {
-		paths = append(paths, req.Path)
+		named.Paths = append(named.Paths, req.Path)
 	}
-	patterns, err := con.ChoosePaths(ctx, paths, typed)
+	patterns, err := con.ChoosePaths(ctx, named)
 	if err != nil {
 		return nil, err
 	}

@@ -1,10 +1,12 @@
 package exclusion
 
 import (
-	"iter"
+	"context"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
@@ -12,12 +14,31 @@ import (
 
 // A path overrules an exclusion only if a person means it. Among several paths, the shell may have made it from a wildcard.
 
-// Doubt is one of several paths that the user may want to stay out.
+// Command describes the paths of one command.
+type Command struct {
+	Paths    []string            // absolute
+	Excludes []string            // the texts of --exclude
+	WorkDir  string              // where they were typed
+	Kept     map[string][]string // the paths that the texts do not leave out whole, with their patterns
+	Hidden   bool                // it includes hidden files
+	Watch    bool                // it includes later files
+	// ListShared returns the result of ListSharedDirs. It is called at most once, and only if there are several paths.
+	ListShared func(ctx context.Context, dirs []string) ([]SharedDir, error)
+}
+
+// Doubts is what the user of a command may want to stay out.
+type Doubts struct {
+	Paths     []Doubt  // named paths, and entries of the named directories
+	Watched   []string // the watched directories whose later files the rules above them may cover
+	Wildcards []string // the values that --exclude seems to have had before the shell has expanded them
+	// Patterns keeps all of that out of the named directories. It has no element for a directory that needs none.
+	Patterns map[string][]string
+}
+
+// Doubt is one path that the user may want to stay out.
 type Doubt struct {
 	Path   string
 	Reason Reason
-	// Patterns has an element for each other path that would include Path. It is the patterns that keep Path out of that directory.
-	Patterns map[string][]string
 }
 
 // Reason says why a path is in doubt.
@@ -33,143 +54,124 @@ const (
 	BesideExclude
 	// Matched means that the pattern of an --exclude matches the path.
 	Matched
+	// ExcludedByShare means that the --exclude of a present or earlier share above the path covers it.
+	ExcludedByShare
 )
 
-// FindDoubts judges the absolute paths of one command, whose --exclude texts were typed in workDir. It returns each path at most
-// once, and none that is missing or stands alone.
+// FindDoubts judges the paths of one command. It returns each path at most once, and none that is missing or stands alone.
 //
 // All ignore files above a path count here, whether or not they are part of a share, because a doubt only leads to a question.
-func FindDoubts(paths, excludes []string, workDir string) (doubts []Doubt) {
-	if len(paths) < 2 {
+func FindDoubts(ctx context.Context, c Command) (Doubts, error) {
+	if len(c.Paths) < 2 {
+		return Doubts{}, nil
+	}
+
+	j := &judge{Command: c, namedPaths: readNamedPaths(c.Paths), isDoubtful: map[string]bool{}}
+	j.found.Patterns = map[string][]string{}
+	if err := j.loadSharedDirs(ctx); err != nil {
+		return Doubts{}, err
+	}
+
+	j.judgeNamedPaths()
+	named := slices.Clone(j.found.Paths)
+	dirs := slices.DeleteFunc(slices.Clone(j.unique), func(path string) bool { return !j.isDir[path] || !j.isKept(path) || j.isDoubtful[path] })
+	for _, dir := range dirs {
+		j.judgeInside(ctx, dir)
+	}
+
+	for _, d := range named { // after those of judgeInside, whose exceptions must not undo them
+		j.addPatternsFor(d.Path)
+	}
+	for _, text := range c.Excludes {
+		j.restoreWildcard(text, dirs)
+	}
+	return j.found, ctx.Err()
+}
+
+// judge is the state of one FindDoubts.
+type judge struct {
+	Command
+	namedPaths
+	shared     map[string][]sharedFilter // by each form of their directories
+	found      Doubts
+	isDoubtful map[string]bool // the paths of found
+}
+
+type sharedFilter struct {
+	SharedDir
+	excludes disk.Filter
+}
+
+func (j *judge) loadSharedDirs(ctx context.Context) error {
+	dirs := map[string]bool{}
+	for _, path := range j.unique {
+		for _, form := range j.spellings.Find(path) {
+			if !j.isDir[path] {
+				form = filepath.Dir(form)
+			}
+			dirs[form] = true
+		}
+	}
+	if len(dirs) == 0 {
 		return nil
 	}
 
-	named := readNamedPaths(paths)
-	surplus := named.findSurplus(excludes, workDir)
-	isMatched := disk.MatchTyped(excludes, workDir)
-	for _, path := range named.unique {
-		reason := named.judgeByIgnoreFiles(path)
-		if reason == noDoubt && isMatched(path, named.isDir[path]) {
+	list, err := j.ListShared(ctx, slices.Sorted(maps.Keys(dirs)))
+	var paths []string
+	for _, s := range list {
+		paths = append(paths, s.Dir)
+	}
+	j.spellings.Load(paths)
+
+	j.shared = map[string][]sharedFilter{}
+	for _, s := range list {
+		filter := sharedFilter{s, disk.NewFilter(s.Dir, s.Patterns)}
+		for _, form := range j.spellings.Find(s.Dir) {
+			j.shared[form] = append(j.shared[form], filter)
+		}
+	}
+	return err
+}
+
+func (j *judge) isKept(path string) bool {
+	_, isKept := j.Kept[path]
+	return isKept
+}
+
+func (j *judge) judgeNamedPaths() {
+	surplus := j.findSurplus(j.Excludes, j.WorkDir)
+	isMatched := disk.MatchTyped(j.Excludes, j.WorkDir)
+	for _, path := range j.unique {
+		reason := j.judgeByRules(j.spellings.Find(path), j.isDir[path])
+		if reason == noDoubt && isMatched(path, j.isDir[path]) {
 			reason = Matched
 		}
-		if reason == noDoubt && named.leadsInto(path, surplus) {
+		if reason == noDoubt && j.leadsInto(path, surplus) {
 			reason = BesideExclude
 		}
-		if reason != noDoubt {
-			doubts = append(doubts, Doubt{Path: path, Reason: reason, Patterns: named.makePatterns(path)})
-		}
-	}
-	return doubts
-}
-
-// namedPaths are the existing paths of one command.
-type namedPaths struct {
-	unique    []string // in the order of the command
-	isDir     map[string]bool
-	count     map[string]int      // how often an entry is named, by the result of findEntry
-	dirs      map[string][]string // the directories among the paths, by each of their forms
-	spellings *spelling.Index
-	ignores   *disk.IgnoresAround
-}
-
-func readNamedPaths(paths []string) namedPaths {
-	n := namedPaths{
-		isDir:     map[string]bool{},
-		count:     map[string]int{},
-		dirs:      map[string][]string{},
-		spellings: spelling.NewIndex(),
-		ignores:   disk.NewIgnoresAround(),
-	}
-	n.spellings.Add(paths...)
-
-	for _, path := range paths {
-		info, err := os.Stat(path)
-		if err != nil { // the command reports it
-			continue
-		}
-
-		n.count[n.findEntry(path)]++
-		if _, isListed := n.isDir[path]; isListed {
-			continue
-		}
-
-		n.unique = append(n.unique, path)
-		n.isDir[path] = info.IsDir()
-		if info.IsDir() {
-			for _, form := range n.spellings.Find(path) {
-				n.dirs[form] = append(n.dirs[form], path)
-			}
-		}
-	}
-	return n
-}
-
-// findEntry returns the real path of an entry. A link is an entry of its own, because a wildcard may match it and its target.
-func (n namedPaths) findEntry(path string) string { return n.spellings.FindEntry(path).Real() }
-
-// findSurplus returns the entries that repeat or lie inside another path. It returns none unless an --exclude names an existing
-// entry, as the first match of a wildcard does.
-func (n namedPaths) findSurplus(excludes []string, workDir string) map[string]bool {
-	if len(excludes) == 0 {
-		return nil
-	}
-
-	surplus := map[string]bool{}
-	bases := map[string]bool{workDir: true}
-	for _, path := range n.unique {
-		entry := n.findEntry(path)
-		if n.count[entry] > 1 {
-			surplus[entry] = true
-		}
-		for dir := range n.listDirsAround(path) {
-			surplus[entry] = true
-			bases[dir] = true
-		}
-	}
-
-	for base := range bases {
-		if slices.ContainsFunc(excludes, func(text string) bool { return disk.NamesEntry(text, base) }) {
-			return surplus
-		}
-	}
-	return nil
-}
-
-// listDirsAround yields the other paths that contain a path, each with the way from there, which has '/'.
-func (n namedPaths) listDirsAround(path string) iter.Seq2[string, string] {
-	return func(yield func(dir, local string) bool) {
-		for _, form := range n.spellings.FindEntry(path) {
-			for above, below := filepath.Dir(form), form; above != below; above, below = filepath.Dir(above), above {
-				for _, dir := range n.dirs[above] {
-					local, _ := filepath.Rel(above, form) // both are absolute
-					if dir != path && !yield(dir, filepath.ToSlash(local)) {
-						return
-					}
-				}
-			}
+		if reason != noDoubt && j.isKept(path) {
+			j.addDoubt(path, reason)
 		}
 	}
 }
 
-// leadsInto reports whether a path is one of the entries, or a link to a place at or below one.
-func (n namedPaths) leadsInto(path string, entries map[string]bool) bool {
-	for _, form := range n.spellings.Find(path) {
-		for at, below := form, ""; at != below; at, below = filepath.Dir(at), at {
-			if entries[at] {
-				return true
-			}
-		}
+func (j *judge) addDoubt(path string, reason Reason) {
+	if !j.isDoubtful[path] {
+		j.isDoubtful[path] = true
+		j.found.Paths = append(j.found.Paths, Doubt{path, reason})
 	}
-	return false
 }
 
-func (n namedPaths) judgeByIgnoreFiles(path string) Reason {
+// judgeByRules applies the ignore files and the shares above the forms of one path.
+func (j *judge) judgeByRules(forms []string, isDir bool) Reason {
 	reason := noDoubt
-	for _, form := range n.spellings.Find(path) {
-		isExcluded, err := n.ignores.Excludes(form, n.isDir[path])
+	for _, form := range forms {
+		isIgnored, err := j.ignores.Excludes(form, isDir)
 		switch {
-		case isExcluded:
+		case isIgnored:
 			return Ignored
+		case j.isExcludedByShare(form, isDir):
+			return ExcludedByShare
 		case err != nil:
 			reason = RulesUnknown
 		}
@@ -177,16 +179,68 @@ func (n namedPaths) judgeByIgnoreFiles(path string) Reason {
 	return reason
 }
 
-// makePatterns returns Doubt.Patterns. A directory whose own ignore files cover the path gets none, so that the user can still
-// change that rule in its file.
-func (n namedPaths) makePatterns(path string) map[string][]string {
-	patterns := map[string][]string{}
-	for dir, local := range n.listDirsAround(path) {
-		isIgnored, _ := n.ignores.ExcludesFrom(dir, local, n.isDir[path]) // after an error, the pattern does no harm
-		pattern := disk.MakePathPattern(local)
-		if !isIgnored && !slices.Contains(patterns[dir], pattern) {
-			patterns[dir] = append(patterns[dir], pattern)
+func (j *judge) isExcludedByShare(path string, isDir bool) bool {
+	for above := range listUpwards(filepath.Dir(path)) {
+		for _, s := range j.shared[above] {
+			for at := path; at != above; at = filepath.Dir(at) {
+				if s.excludes(makeLocal(above, at), isDir || at != path) {
+					return true
+				}
+			}
 		}
 	}
-	return patterns
+	return false
+}
+
+// makeLocal returns the way from a directory to a path below it, with '/'.
+func makeLocal(dir, path string) string {
+	local, _ := filepath.Rel(dir, path) // both are absolute
+	return filepath.ToSlash(local)
+}
+
+// addPatternsFor keeps a named path out of the named directories around it. A directory whose own ignore files cover the path gets no
+// pattern, so that the user can still change that rule in its file.
+func (j *judge) addPatternsFor(path string) {
+	isAdded := map[[2]string]bool{}
+	for dir, local := range j.listDirsAround(path) {
+		isIgnored, _ := j.ignores.ExcludesFrom(dir, local, j.isDir[path]) // after an error, the pattern does no harm
+		if !isIgnored && !isAdded[[2]string{dir, local}] {
+			isAdded[[2]string{dir, local}] = true
+			j.found.Patterns[dir] = append(j.found.Patterns[dir], disk.MakePathPattern(local))
+		}
+	}
+}
+
+// restoreWildcard gives the directories the pattern *.EXT if the shell seems to have expanded it. That is so if the text of an
+// --exclude is one of its matches, and all others are in doubt.
+func (j *judge) restoreWildcard(text string, dirs []string) {
+	start, name := filepath.Split(text)
+	ext := filepath.Ext(name)
+	if ext == "" || strings.ContainsAny(filepath.ToSlash(start+ext), `*?[\`) {
+		return
+	}
+
+	parent := spelling.Absolute(start, j.WorkDir)
+	entries, _ := os.ReadDir(parent) // after an error, the shell has found no match either
+	others := 0
+	for _, entry := range entries {
+		isOtherMatch := entry.Name() != name && strings.HasSuffix(entry.Name(), ext) && !strings.HasPrefix(entry.Name(), ".")
+		if !isOtherMatch {
+			continue
+		}
+		path := filepath.Join(parent, entry.Name())
+		if !j.isDoubtful[path] || j.count[j.findEntry(path)] == 0 {
+			return
+		}
+		others++
+	}
+	if others == 0 || len(dirs) == 0 || !disk.NamesEntry(text, j.WorkDir) {
+		return
+	}
+
+	wildcard := start + "*" + ext
+	j.found.Wildcards = append(j.found.Wildcards, wildcard)
+	for _, dir := range dirs {
+		j.found.Patterns[dir] = append(j.found.Patterns[dir], disk.ReadExclusion(wildcard, dir, j.WorkDir)...)
+	}
 }

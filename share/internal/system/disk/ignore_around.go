@@ -12,13 +12,14 @@ import (
 // IgnoresAround applies to single paths the ignore files of the directories around them, shared or not. It remembers what it has
 // read, so that thousands of paths are cheap. It is not safe for concurrent use.
 type IgnoresAround struct {
-	outermost map[string]string // results of findOutermost
-	rules     map[string]*Rules // by their roots
+	outermost map[string]string    // results of findOutermost
+	rules     map[string]*Rules    // by their roots
+	lists     map[string][]Pattern // results of ListPatterns
 }
 
 // NewIgnoresAround returns a value that has read nothing yet.
 func NewIgnoresAround() *IgnoresAround {
-	return &IgnoresAround{outermost: map[string]string{}, rules: map[string]*Rules{}}
+	return &IgnoresAround{outermost: map[string]string{}, rules: map[string]*Rules{}, lists: map[string][]Pattern{}}
 }
 
 // Excludes reports whether the ignore files above an absolute path exclude it. It returns report.ErrIgnoreFile if that is unknown.
@@ -49,6 +50,26 @@ func (x *IgnoresAround) ExcludesFrom(dir, local string, isDir bool) (bool, error
 
 	rules.SetRoot(root)
 	return rules.Excludes(local, isDir)
+}
+
+// ListPatterns returns the patterns of the ignore files in a directory. It leaves errors to Excludes.
+func (x *IgnoresAround) ListPatterns(dir string) []Pattern {
+	list, isKnown := x.lists[dir]
+	if isKnown || x.findOutermost(dir) == "" {
+		return list
+	}
+
+	entries, _ := listDirAbove(dir)
+	for _, name := range entries {
+		if IsIgnoreFile(name) {
+			text, _ := ReadIgnoreText(filepath.Join(dir, name))
+			more, _ := parseIgnore(text)
+			list = append(list, more...)
+		}
+	}
+
+	x.lists[dir] = list
+	return list
 }
 
 // MatchTyped returns a function that reports whether the texts of --exclude would leave an absolute path out of the directory workDir.
