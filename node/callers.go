@@ -41,13 +41,14 @@ func (n *Node) IsLocal(p peer.ID) bool {
 	})
 }
 
-// WasHeardInTunnel reports whether a tunnel has carried multicast between p and this peer. p then needs nobody to give it the address.
+// WasHeardInTunnel reports whether p has learned the address of this peer by multicast through a tunnel.
 //
 // It is for p2pshare itself, and may change.
 func (n *Node) WasHeardInTunnel(p peer.ID) bool { return n.callers.heard.has(p) }
 
 func (n *Node) recordHeard(p peer.ID, from netip.Addr) {
-	if len(n.Tunnels()) > 0 && n.RouteTo(from).Tunnel.IsValid() {
+	hasAddress := n.host.Network().Connectedness(p) == network.Connected
+	if !hasAddress && len(n.Tunnels()) > 0 && n.RouteTo(from).Tunnel.IsValid() {
 		n.callers.heard.add(p)
 	}
 }

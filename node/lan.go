@@ -165,6 +165,7 @@ func (n *Node) HandleWantFrom(fn func(asker peer.ID, from netip.Addr, prefix []b
 		has := fn(asker, from, prefix)
 		if has {
 			n.callers.askers.add(asker)
+			n.recordHeard(asker, from) // without a match, the asker learns no address
 		}
 		return has
 	}

@@ -101,11 +101,12 @@ func TestTunnelWithMulticastRevealsNoShare(t *testing.T) {
 	ann.typeLine(0, "echo 1 >notes-early; p2pshare add notes-early")
 	daemon.End(t, os.Interrupt)
 
-	tunnelKinds["IPv4 subnet"].connect(nw, ann, bob)
+	annAt, _ := tunnelKinds["IPv4 subnet"].connect(nw, ann, bob)
 	neighbor := newShellUser(t, bob.Netns)
 	neighbor.Serve(t, "daemon") // it has greeted before Ann's daemon starts
-	annsID := ann.Serve(t, "daemon").ID()
+	annsID := ann.Serve(t, "daemon", "--listen", "4001").ID()
 	ann.typeLine(0, "echo 2 >notes-late; p2pshare add notes-late")
+	newShellUser(t, bob.Netns).typeLine(0, "p2pshare get notes-early --no-serve --peer "+annAt)
 
 	for _, line := range []string{"p2pshare lan", "p2pshare find notes"} {
 		if screen := bob.expect(0, line, "notes-late"); strings.Contains(screen, "notes-early") {
