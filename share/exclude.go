@@ -6,6 +6,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/internal/store/exclusion"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // Exclusions is the meaning of the texts that a person has typed to leave files out of some paths.
@@ -82,12 +83,35 @@ func ReadExclusions(ctx context.Context, texts, paths []string, workDir string) 
 // NamedPaths describes the paths of one command.
 //
 // It is for p2pshare itself, and may change.
-type NamedPaths = exclusion.Command
+type NamedPaths struct {
+	Paths    []string            // absolute
+	Excludes []string            // the texts of --exclude
+	WorkDir  string              // where they were typed
+	Kept     map[string][]string // as Exclusions.Patterns
+	Hidden   bool                // the command includes hidden files
+	Watch    bool                // it includes later files
+	// ListShared returns the result of Library.ListSharedDirs. It is called at most once, and only if there are several paths.
+	ListShared func(ctx context.Context, dirs []string) ([]SharedDir, error)
+}
 
 // Doubts is what the user of a command with several paths may want to stay out.
 //
 // It is for p2pshare itself, and may change.
-type Doubts = exclusion.Doubts
+type Doubts struct {
+	Paths     []DoubtfulPath // named paths, and entries of the named directories
+	Watched   []string       // the watched directories whose later files the rules above them may cover
+	Wildcards []string       // the values that --exclude seems to have had before the shell has expanded them
+	// Patterns keeps all of that out of the named directories. It has no element for a directory that needs none.
+	Patterns map[string][]string
+}
+
+// DoubtfulPath is one path that the user may want to stay out.
+//
+// It is for p2pshare itself, and may change.
+type DoubtfulPath struct {
+	Path   string
+	Reason DoubtReason
+}
 
 // DoubtReason says why a path is doubtful.
 //
@@ -110,13 +134,18 @@ const (
 //
 // It is for p2pshare itself, and may change.
 func FindDoubts(ctx context.Context, named NamedPaths) (Doubts, error) {
-	return exclusion.FindDoubts(ctx, named)
+	found, err := exclusion.FindDoubts(ctx, exclusion.Command(named))
+	doubts := Doubts{Watched: found.Watched, Wildcards: found.Wildcards, Patterns: found.Patterns}
+	for _, d := range found.Paths {
+		doubts.Paths = append(doubts.Paths, DoubtfulPath(d))
+	}
+	return doubts, err
 }
 
-// SharedDir is a directory that the user shares or has shared, with its patterns.
+// SharedDir is a directory that the user shares or has shared. Package share/report shows its fields.
 //
 // It is for p2pshare itself, and may change.
-type SharedDir = exclusion.SharedDir
+type SharedDir = report.SharedDir
 
 // ListSharedDirs returns the shared directories at and above some absolute paths.
 //

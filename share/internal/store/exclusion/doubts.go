@@ -10,6 +10,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // A path overrules an exclusion only if a person means it. Among several paths, the shell may have made it from a wildcard.
@@ -23,7 +24,7 @@ type Command struct {
 	Hidden   bool                // it includes hidden files
 	Watch    bool                // it includes later files
 	// ListShared returns the result of ListSharedDirs. It is called at most once, and only if there are several paths.
-	ListShared func(ctx context.Context, dirs []string) ([]SharedDir, error)
+	ListShared func(ctx context.Context, dirs []string) ([]report.SharedDir, error)
 }
 
 // Doubts is what the user of a command may want to stay out.
@@ -98,7 +99,7 @@ type judge struct {
 }
 
 type sharedFilter struct {
-	SharedDir
+	report.SharedDir
 	excludes disk.Filter
 }
 

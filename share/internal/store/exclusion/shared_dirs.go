@@ -6,17 +6,11 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// SharedDir is a directory that the user shares or has shared, with its --exclude.
-type SharedDir struct {
-	Dir      string
-	Patterns []string
-	HasEnded bool
-}
-
 // ListSharedDirs returns the shared directories at and above some absolute paths, as FindDoubts needs them.
-func ListSharedDirs(c *catalog.Catalog, dirs []string) (found []SharedDir, _ error) {
+func ListSharedDirs(c *catalog.Catalog, dirs []string) (found []report.SharedDir, _ error) {
 	c.ReadSpellings(dirs...)
 	reals := map[string]bool{}
 	spelled := map[string]bool{}
@@ -28,12 +22,13 @@ func ListSharedDirs(c *catalog.Catalog, dirs []string) (found []SharedDir, _ err
 		}
 	}
 
-	places := map[catalog.EntryMark][]SharedDir{} // by their parents, without Dir
+	places := map[catalog.EntryMark][]report.SharedDir{} // by their parents, without Dir
 	add := func(hasEnded bool, list ...catalog.Exclusion) {
 		for _, e := range list {
-			found = append(found, SharedDir{e.Dir, e.Patterns, hasEnded})
+			found = append(found, report.SharedDir{Dir: e.Dir, Patterns: e.Patterns, HasEnded: hasEnded})
 			for _, p := range e.Places {
-				places[p.Parent] = append(places[p.Parent], SharedDir{"", []string{disk.MakePathPattern(p.Name)}, hasEnded})
+				place := report.SharedDir{Patterns: []string{disk.MakePathPattern(p.Name)}, HasEnded: hasEnded}
+				places[p.Parent] = append(places[p.Parent], place)
 			}
 		}
 	}
