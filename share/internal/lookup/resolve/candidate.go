@@ -23,8 +23,8 @@ import (
 )
 
 const (
-	// searchAfterFirst is how long a search continues after the first answer from the DHT, because other
-	// peers may contradict it.
+	// searchAfterFirst is how long a search continues after the local network or a DHT has reported a peer that
+	// claims the name, because other peers may contradict it.
 	searchAfterFirst = time.Second
 	// lanAfterFirst is how long the search for neighbors continues after the first answer of any peer, because
 	// others may contradict it. A neighbor replies within one or two milliseconds, or a tenth of a second if its

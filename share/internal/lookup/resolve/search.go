@@ -39,7 +39,7 @@ type search struct {
 	known    []peer.ID       // publishers that are asked directly
 	meter    *report.Meter
 	settled  atomic.Bool     // the search has chosen the content, so further answers are not reported as progress
-	first    func()          // called after the first matching answer of a peer that the local network or a DHT reported
+	first    func()          // called when a peer has given a matching answer, and the local network or a DHT has reported it, in either order
 	onClaim  func()          // called after the first matching answer of any peer
 	finding  context.Context // context for finding neighbors; ends a short time (lanAfterFirst) after the first call of onClaim
 	lan      context.Context // context for asking the neighbors that were found; ends lanAnswerMax after that call
@@ -75,6 +75,7 @@ type question struct {
 	found   bool          // the local network or a DHT reported the peer
 	done    chan struct{} // closed when the peer has answered or the request has failed
 	err     error         // set before done is closed
+	matches bool          // the answer has a claim that matches the request; set before done is closed
 }
 
 // wasInterrupted reports whether the request has failed in a way that a closing peer can cause.
@@ -376,6 +377,7 @@ func (s *search) askPeer(ctx context.Context, p peer.AddrInfo, found bool, a *as
 		hasAddrNow := other.err != nil && !other.located && len(p.Addrs) > 0
 		isBack := a == &s.near && other.wasInterrupted()
 		if !hasAddrNow && !isBack {
+			s.endSoonIfFound(other, found)
 			return other.err
 		}
 		q, other = s.registerPeerRequest(p, found, other)
@@ -410,8 +412,17 @@ func (s *search) askPeer(ctx context.Context, p peer.AddrInfo, found bool, a *as
 	}
 	ctx, cancel := patience.WithTimeout(ctx, within)
 	defer cancel()
-	q.err = s.requestManifests(ctx, p, found)
+	q.matches, q.err = s.requestManifests(ctx, p, found)
+	s.endSoonIfFound(q, found)
 	return q.err
+}
+
+// endSoonIfFound begins the last second of the search if the answer to q matches, and the local network or a DHT has reported that
+// peer. The answer alone is not enough, because a slow DHT may still report a peer with other content.
+func (s *search) endSoonIfFound(q *question, found bool) {
+	if found && q.matches {
+		s.first()
+	}
 }
 
 // registerPeerRequest registers a new request to p, and returns it as the first result. The new request may replace an
@@ -430,8 +441,8 @@ func (s *search) registerPeerRequest(p peer.AddrInfo, found bool, failed *questi
 	return q, nil
 }
 
-// requestManifests asks p, and records the manifests in its answer.
-func (s *search) requestManifests(ctx context.Context, p peer.AddrInfo, found bool) error {
+// requestManifests asks p, and records the manifests in its answer. It reports whether one matches the request.
+func (s *search) requestManifests(ctx context.Context, p peer.AddrInfo, found bool) (matches bool, err error) {
 	request := wire.MetaRequest{Op: wire.OpName, Key: hex.EncodeToString(s.name.Key())}
 	var answered []claim
 	var reached node.Via
@@ -461,7 +472,7 @@ func (s *search) requestManifests(ctx context.Context, p peer.AddrInfo, found bo
 	}
 
 	if err == nil { // use the manifests only if the whole answer is valid
-		s.recordClaimsOfPeer(p.ID, answered, found)
+		matches = s.recordClaimsOfPeer(p.ID, answered)
 		err = unread
 	}
 
@@ -490,15 +501,14 @@ func (s *search) requestManifests(ctx context.Context, p peer.AddrInfo, found bo
 			s.meter.Asked()
 		}
 	}
-	return err
+	return matches, err
 }
 
-// recordClaimsOfPeer records the valid answer of p. If a claim matches the request, the search ends soon; see
-// startSearchDeadlines. The argument found is that of askPeer.
-func (s *search) recordClaimsOfPeer(p peer.ID, answered []claim, found bool) {
+// recordClaimsOfPeer records the valid answer of p. If a claim matches the request, the search for neighbors ends soon; see
+// startSearchDeadlines.
+func (s *search) recordClaimsOfPeer(p peer.ID, answered []claim) (anyMatches bool) {
 	network := node.NetworkOf(s.resolver.Node.AddrOf(p))
 
-	anyMatches := false
 	for _, c := range s.limitClaims(answered) {
 		c.networks = []netip.Prefix{network}
 		accepted := s.recordClaim(c)
@@ -506,14 +516,11 @@ func (s *search) recordClaimsOfPeer(p peer.ID, answered []claim, found bool) {
 			anyMatches = true
 		}
 	}
-	if !anyMatches {
-		return
-	}
 
-	s.onClaim()
-	if found {
-		s.first()
+	if anyMatches {
+		s.onClaim()
 	}
+	return anyMatches
 }
 
 func (s *search) askDHT(ctx context.Context, g *sync.WaitGroup) {

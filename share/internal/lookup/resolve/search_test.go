@@ -24,7 +24,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-func TestForeignManifestsDoNotShortenTheSearchForOnePublishers(t *testing.T) {
+func TestOnlyAMatchingAnswerOfAReportedPeerShortensTheSearch(t *testing.T) {
 	known, err := catalog.Open(filepath.Join(t.TempDir(), "catalog.db"))
 	if err != nil {
 		t.Fatal(err)
@@ -55,19 +55,33 @@ func TestForeignManifestsDoNotShortenTheSearchForOnePublishers(t *testing.T) {
 		_, err := fmt.Fprintf(s, "{\"manifest\":%s}\n{\"end\":true}\n", signed)
 		return err
 	}})
-	for _, test := range []struct {
-		from peer.ID
-		want bool
-	}{{"", true}, {publisher, true}, {sharetest.ID(t, sharetest.Key(t, 2)), false}} {
+	other := sharetest.ID(t, sharetest.Key(t, 2))
+	for name, test := range map[string]struct {
+		from   peer.ID
+		prefix string
+		found  []bool // for each time that the peer is asked, whether the local network or a DHT has reported it
+		want   bool
+	}{
+		"any publisher":                     {found: []bool{true}, want: true},
+		"its publisher":                     {from: publisher, found: []bool{true}, want: true},
+		"another publisher":                 {from: other, found: []bool{true}},
+		"never reported":                    {found: []bool{false, false}},
+		"reported later":                    {found: []bool{false, true}, want: true},
+		"reported later, another publisher": {from: other, found: []bool{false, true}},
+		"reported later, another version":   {prefix: "0000", found: []bool{false, true}},
+	} {
 		called := false
 		s := resolver.newSearch("x", claims.NewTable(nil), report.NewMeter(nil, report.PhaseDHT), nil)
 		s.from = test.from
+		s.prefix = test.prefix
 		s.first = func() { called = true }
-		if err := s.askPeer(t.Context(), eager.AddrInfo(), true, nil); err != nil {
-			t.Fatal(err)
+		for _, found := range test.found {
+			if err := s.askPeer(t.Context(), eager.AddrInfo(), found, nil); err != nil {
+				t.Fatal(err)
+			}
 		}
 		if called != test.want {
-			t.Errorf("asking for manifests of %q: the search counts as answered: %t, want %t", test.from, called, test.want)
+			t.Errorf("%s: the last second has begun: %t, want %t", name, called, test.want)
 		}
 	}
 }

@@ -96,6 +96,24 @@ func TestConnectedProviderIsFoundAmongManyDeparted(t *testing.T) {
 	})
 }
 
+func TestSlowDHTStillRevealsASecondContent(t *testing.T) {
+	peertest.SimulateLAN(t, func(t *testing.T) {
+		machine := peertest.AddMachine(t)
+		server, _ := librarytest.Start(t, node.Config{Role: node.RoleHelper, Machine: machine})
+		w := &popularName{t: t, server: server.AddrInfo()}
+		w.share(handbookText)
+		named, _ := librarytest.Start(t, node.Config{NoDHT: true})
+		named.Add(t, named.Write(t, "handbook", []byte("another handbook")), share.AddOptions{})
+
+		machine.Silence(2 * time.Second)
+		getter, _ := librarytest.Start(t, node.Config{Role: node.RoleVisitor, Bootstrap: []peer.AddrInfo{w.server}})
+		_, err := getter.Get(t, "handbook", share.GetOptions{NoServe: true, Peers: []peer.AddrInfo{named.AddrInfo()}})
+		if !errors.Is(err, share.ErrAmbiguous) {
+			t.Errorf("Get = %v, want ErrAmbiguous", err)
+		}
+	})
+}
+
 func TestFloodOfConnectedProvidersThatAreSilentIsBounded(t *testing.T) {
 	testset.Simulation(t, "runs hundreds of nodes")
 	peertest.SimulateLAN(t, func(t *testing.T) {
