@@ -2,6 +2,7 @@ package household
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 )
@@ -59,4 +60,39 @@ func TestSilentProviderCostsASearchOneSecond(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestAddDoesNotWaitForANeighborThatHasLeft(t *testing.T) {
+	departures := map[string]func(*device){
+		"stopped":  (*device).switchOff,
+		"lid shut": func(d *device) { d.machine.Silence(longOutage) },
+	}
+	for how, leave := range departures {
+		for _, hasServer := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s, server %t", how, hasServer), func(t *testing.T) {
+				tellOutage(t, func(g *telling) {
+					flags, want := "", `"announced":"lan"`
+					if hasServer {
+						flags, want = g.startBootstrapPeer(), `"announced":"both"`
+					}
+					ann, bob, cat := g.addDaemonWith("ann", flags), g.addDaemonWith("bob", flags), g.addDaemonWith("cat", flags)
+					g.measure(ann, "add %s", g.saveFile(ann, "first.txt", "the first"))
+					g.measure(cat, "get first.txt -o %s/", cat.dir) // neighbors that have met form a DHT
+					time.Sleep(10 * time.Second)
+					leave(cat)
+					cat.machine.Silence(longOutage) // a dial is not even refused
+
+					took, screen := g.measure(ann, "add --json %s", g.saveFile(ann, "film.mp4", "the film"))
+					if took > 300*time.Millisecond || !strings.Contains(screen, want) {
+						t.Errorf("add has taken %s, want %s at once:\n%s", took, want, g.transcript)
+					}
+					if hasServer {
+						dan := g.addLaptop("dan")
+						g.measure(dan, "get film.mp4 -o %s/ --no-lan %s", dan.dir, flags)
+					}
+					g.measure(bob, "get film.mp4 -o %s/", bob.dir)
+				})
+			})
+		}
+	}
 }

@@ -26,7 +26,14 @@ const (
 	ReachAll Reach = iota
 	// ReachLAN announces only among peers on private and loopback addresses.
 	ReachLAN
+
+	// reachSkipsNearLookup is the bit that WithoutNearLookup sets.
+	reachSkipsNearLookup Reach = 1 << 8
 )
+
+// WithoutNearLookup returns a reach with which only the connected bootstrap peers get a record in the DHT for private addresses. A
+// lookup there would wait for each server that has left. It is for p2pshare itself, and may change.
+func (r Reach) WithoutNearLookup() Reach { return r | reachSkipsNearLookup }
 
 // ErrNoAddress is documented in package node.
 var ErrNoAddress = errors.New("no address yet that others can dial")
@@ -133,7 +140,7 @@ func (r *DHT) Provide(ctx context.Context, key mh.Multihash, reach Reach) (sent 
 			return ErrNoAddress // servers silently drop a record without addresses
 		}
 
-		return r.sendRecord(ctx, d, outgoingRecord{
+		return r.sendRecord(ctx, d, reach, outgoingRecord{
 			key:           string(key),
 			content:       addrs,
 			lookUpAndSend: func() error { return r.lookUpAndProvide(ctx, d, key) },
@@ -171,7 +178,7 @@ func (r *DHT) sendToEntriesIfLate(ctx context.Context, d *dht.IpfsDHT, key mh.Mu
 }
 
 // sendToEachDHT calls send for the DHTs selected by reach, except those whose routing tables are empty. It returns
-// how many of the calls have succeeded, or the errors if all have failed.
+// how many of the calls have succeeded, or the errors if all have failed. errNoRecipient counts as neither.
 func (r *DHT) sendToEachDHT(reach Reach, send func(*dht.IpfsDHT) error) (sent int, err error) {
 	targets := r.nonEmptyDHTs(reach)
 	errs := make([]error, len(targets))
@@ -181,11 +188,13 @@ func (r *DHT) sendToEachDHT(reach Reach, send func(*dht.IpfsDHT) error) (sent in
 	}
 	wg.Wait()
 
+	errs = slices.DeleteFunc(errs, func(err error) bool { return err == errNoRecipient })
+	tried := len(errs)
 	failed := slices.DeleteFunc(errs, func(err error) bool { return err == nil })
-	if len(failed) == len(targets) {
+	if len(failed) == tried {
 		return 0, errors.Join(failed...)
 	}
-	return len(targets) - len(failed), nil
+	return tried - len(failed), nil
 }
 
 // Providers asks both DHTs for the providers of key, other than this peer. It may find a peer several times, and

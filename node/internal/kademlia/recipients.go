@@ -2,9 +2,11 @@ package kademlia
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	dht "github.com/libp2p/go-libp2p-kad-dht"
+	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
@@ -15,8 +17,15 @@ func WithoutServers(ctx context.Context, isRefused func(peer.ID) bool) context.C
 	return context.WithValue(ctx, refusalKey{}, isRefused)
 }
 
-// sendRecord sends a record to the servers of d that ctx allows.
-func (r *DHT) sendRecord(ctx context.Context, d *dht.IpfsDHT, o outgoingRecord) error {
+// errNoRecipient means that no server of a DHT is to get a record.
+var errNoRecipient = errors.New("no server is to get the record")
+
+// sendRecord sends a record to the servers of d that ctx and reach allow.
+func (r *DHT) sendRecord(ctx context.Context, d *dht.IpfsDHT, reach Reach, o outgoingRecord) error {
+	if d == r.Dual.LAN && reach&reachSkipsNearLookup != 0 {
+		return r.sendToConnectedEntries(ctx, d, o)
+	}
+
 	isRefused, isLimited := ctx.Value(refusalKey{}).(func(peer.ID) bool)
 	if !isLimited || d != r.Dual.LAN || !slices.ContainsFunc(d.RoutingTable().ListPeers(), isRefused) {
 		return r.sendUnlessRepeated(ctx, d, o)
@@ -29,4 +38,19 @@ func (r *DHT) sendRecord(ctx context.Context, d *dht.IpfsDHT, o outgoingRecord) 
 	}
 	sendToServers(d, slices.DeleteFunc(closest, isRefused), o.sendTo)
 	return ctx.Err() // like kad-dht, which does not report the failure of a server
+}
+
+// sendToConnectedEntries sends a record to the connected bootstrap peers among the servers of d that ctx allows.
+func (r *DHT) sendToConnectedEntries(ctx context.Context, d *dht.IpfsDHT, o outgoingRecord) error {
+	isRefused, isLimited := ctx.Value(refusalKey{}).(func(peer.ID) bool)
+	entries := slices.DeleteFunc(d.RoutingTable().ListPeers(), func(p peer.ID) bool {
+		isConnectedEntry := r.IsEntry(p) && r.Host.Network().Connectedness(p) == network.Connected
+		return !isConnectedEntry || (isLimited && isRefused(p))
+	})
+	if len(entries) == 0 {
+		return errNoRecipient
+	}
+
+	sendToServers(d, entries, o.sendTo)
+	return ctx.Err()
 }

@@ -22,7 +22,7 @@ const valueAge = 31 * 24 * time.Hour
 // PutValue sends a value to the DHTs given by reach; see node.Node.PutValue for the details.
 func (r *DHT) PutValue(ctx context.Context, key string, value []byte, reach Reach) (sent int, err error) {
 	sent, err = r.sendToEachDHT(reach, func(d *dht.IpfsDHT) error {
-		return r.sendRecord(ctx, d, outgoingRecord{key: key, content: value,
+		return r.sendRecord(ctx, d, reach, outgoingRecord{key: key, content: value,
 			lookUpAndSend: func() error { return d.PutValue(ctx, key, value) },
 			sendTo: func(m *pb.ProtocolMessenger, p peer.ID) error {
 				return m.PutValue(ctx, p, record.MakePutRecord(key, value))
@@ -69,7 +69,7 @@ func (r *DHT) nonEmptyDHTs(reach Reach) []*dht.IpfsDHT {
 		return nil
 	}
 	all := []*dht.IpfsDHT{r.Dual.LAN}
-	if reach == ReachAll {
+	if reach&^reachSkipsNearLookup == ReachAll {
 		all = append(all, r.Dual.WAN)
 	}
 	return slices.DeleteFunc(all, func(d *dht.IpfsDHT) bool { return d.RoutingTable().Size() == 0 })

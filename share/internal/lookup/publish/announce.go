@@ -92,7 +92,7 @@ func (pb *Publisher) announceNowOrQueue(ctx context.Context, key catalog.Key, k 
 	var sent int
 	var err error
 	if pb.Node.WaitDHT(ctx) {
-		sent, err = pb.provideAndPutRecord(ctx, k)
+		sent, err = pb.provideBeyondNeighbors(ctx, key, k, lan)
 	}
 	if sent > 0 && ctx.Err() != nil { // some of the records may be missing
 		pb.later.add(key)
@@ -112,6 +112,25 @@ func (pb *Publisher) announceNowOrQueue(ctx context.Context, key catalog.Key, k 
 		return AnnouncedPending
 	}
 	return AnnouncedNone
+}
+
+// provideBeyondNeighbors is like provideAndPutRecord, but leaves the neighbors to Run. They find a share by multicast, and a lookup
+// among them would wait for each one that has left.
+func (pb *Publisher) provideBeyondNeighbors(ctx context.Context, key catalog.Key, k Keys, hasNeighbors bool) (sent int, err error) {
+	if !pb.Node.HasLAN() {
+		return pb.provideAndPutRecord(ctx, k)
+	}
+
+	beyond := k
+	beyond.Reach = k.Reach.WithoutNearLookup()
+	sent, err = pb.provideAndPutRecord(ctx, beyond)
+
+	lacksMulticast := !hasNeighbors && pb.Node.BootstrapPeers() == 0 && pb.Node.DHTPeers() > 0
+	if sent == 0 && lacksMulticast { // a connected server is neither a neighbor nor a bootstrap peer
+		return pb.provideAndPutRecord(ctx, k)
+	}
+	pb.later.add(key)
+	return sent, err
 }
 
 // AnnounceMany is like Announce, but for many shares. If a catalog key is 0, there is no share, and the

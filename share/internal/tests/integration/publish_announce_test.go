@@ -8,12 +8,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/internal/tests/librarytest"
+	"github.com/p2pshare/p2pshare/share/internal/tests/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -133,4 +135,26 @@ func TestLANOnlyShareIsGotOnTheLAN(t *testing.T) {
 		t.Fatal(err)
 	}
 	sharetest.MustHold(t, filepath.Join(getter.Folder, "plan.txt"), data)
+}
+
+func TestNeighborsGetTheRecordsThatAnnounceLeavesToRun(t *testing.T) {
+	peertest.SimulateLAN(t, func(t *testing.T) {
+		ann, _ := librarytest.Start(t, node.Config{LANPort: 4242})
+		bob, _ := librarytest.Start(t, node.Config{LANPort: 4242})
+		if err := bob.Connect(t.Context(), ann.AddrInfo()); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(10 * time.Second) // of simulated time, in which they form a DHT
+
+		// Nothing else announces a share for the local network, because the sweep leaves it out.
+		s := librarytest.Add(t, ann.Lib, ann.Write(t, "plan.txt", []byte("x")), share.AddOptions{Scope: report.Scope{LANOnly: true}})
+		if a := ann.Lib.Announce(t.Context(), s); a != share.AnnouncedLAN {
+			t.Errorf("Announce = %s, want lan", a)
+		}
+
+		time.Sleep(time.Second)
+		if found := slices.Collect(bob.FindProviders(t.Context(), s.Name.Key())); len(found) != 1 {
+			t.Errorf("the DHT names %v, want Ann", found)
+		}
+	})
 }
