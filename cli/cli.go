@@ -40,6 +40,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
@@ -119,6 +120,7 @@ func terminationSignals() []os.Signal {
 // Run runs one command and returns its exit code. If ctx ends first, it returns the exit code of an
 // interrupt. Run changes the process-wide logging of libp2p, so it is not safe for concurrent use.
 func Run(ctx context.Context, args []string, o IO) int {
+	ctx = api.WithCommandClock(ctx)
 	args = insertGetCommand(args)
 	con := console.New(o)
 	root := newRootCommand(con, args...)
@@ -131,7 +133,7 @@ func Run(ctx context.Context, args []string, o IO) int {
 	root.SetErr(o.Err)
 	err := checkArgsAreUTF8(args)
 	if err == nil {
-		err = root.ExecuteContext(ctx)
+		err = api.JudgeDeadline(ctx, root.ExecuteContext(ctx))
 	}
 	if ctx.Err() != nil && err != nil {
 		err = asInterrupted(err)
@@ -159,14 +161,14 @@ func checkArgsAreUTF8(args []string) error {
 	return nil
 }
 
-// asInterrupted converts the error that a command returned after Ctrl-C. An error with the code Failed or Timeout becomes
-// "interrupted". Other errors stay, because they tell the user more.
+// asInterrupted converts the error that a command returned after Ctrl-C. An error with the code Failed or Timeout, or
+// that of a deadline, becomes "interrupted". Other errors stay, because they tell the user more.
 func asInterrupted(err error) error {
 	e := fault.Of(err)
 	if errors.Is(err, coord.ErrUnsure) && e.Code == fault.Interrupted {
 		return e
 	}
-	if e.Code == fault.Failed || e.Code == fault.Timeout {
+	if e.Code == fault.Failed || e.Code == fault.Timeout || e.IsDeadline() {
 		return fault.Errorf(fault.Interrupted, "interrupted")
 	}
 	return e

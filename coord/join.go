@@ -22,6 +22,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/share"
 )
 
 // MemberOptions are this peer's settings in a group.
@@ -189,6 +190,7 @@ func (c *Coord) JoinWithNotes(ctx context.Context, t Token, name string, o Membe
 		return nil, err
 	}
 	j := &joiner{Coord: c, token: t, options: c.withDefaults(o), waiting: waiting}
+	j.until, _ = share.SearchDeadline(ctx)
 	a, err := j.meetAndAskToJoin(ctx)
 	if err != nil {
 		return nil, err

@@ -70,7 +70,17 @@ func (j *joiner) meetAndAskToJoin(ctx context.Context) (wire.Answer, error) {
 	meeting.Go(func() error { return j.meetLeader(search, j.token) })
 	a, err := j.askToJoin(ctx)
 	hasWaited := j.awaited != "" && !j.hasAnswered
-	if err == nil || wire.IsFinal(err) || hasWaited || meeting.Wait() != nil {
+	if err == nil || wire.IsFinal(err) || hasWaited {
+		return a, err
+	}
+
+	stopNoting := func() {}
+	if !j.hasAnswered && len(j.token.Members) > 0 {
+		stopNoting = j.noteWaitIfSlow(j.token.Members[0].ID)
+	}
+	hasMet := meeting.Wait() == nil
+	stopNoting()
+	if !hasMet {
 		return a, err
 	}
 	return j.askToJoin(ctx)

@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord/internal/ask"
@@ -18,9 +20,14 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/retry"
-	"github.com/p2pshare/p2pshare/share"
 	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
+
+// ErrJoinUnanswered is returned by Join if no member has answered for the group. It is for p2pshare itself, and may change.
+var ErrJoinUnanswered = errors.New("the group does not answer")
+
+// joinWaitNoticed is how long a member may take before the user is told.
+const joinWaitNoticed = 2 * time.Second
 
 // joiner asks the members of an invitation to add this peer. Each call of Join has its own.
 type joiner struct {
@@ -28,6 +35,8 @@ type joiner struct {
 	token   Token
 	options MemberOptions
 	waiting func(member peer.ID, predicate string)
+	until   time.Time // when the user's timeout lets the attempts end; zero: there is none
+	noted   sync.Map  // peer.ID → the last predicate for waiting
 
 	awaited     peer.ID // the last member that has accepted a connection, or the leader that it has named; empty: none has
 	hasAnswered bool    // in the last round, a member has answered for the group
@@ -55,8 +64,7 @@ func (j *joiner) askToJoin(ctx context.Context) (wire.Answer, error) {
 func (j *joiner) joinWithRetries(ctx context.Context, id pinset.Client) (a wire.Answer, err error) {
 	o := j.options
 	r := wire.Request{Op: wire.OpJoin, Client: id, Seq: 1, Capacity: o.Capacity, Zone: o.Zone, NoStore: o.NoStore, Addrs: j.ownAddrs()}
-	until, _ := share.SearchDeadline(ctx) // zero if the user has set no timeout
-	outage := retry.Outage{Until: until, Waiting: func(predicate string) { j.waiting(j.awaited, predicate) }}
+	outage := retry.Outage{Until: j.until, Waiting: func(string) { j.noteWait(j.awaited, true) }}
 
 	j.maybeDone = false
 	for range outage.Attempts(ctx) {
@@ -69,10 +77,49 @@ func (j *joiner) joinWithRetries(ctx context.Context, id pinset.Client) (a wire.
 	if err == nil || isJoinRefused(err) {
 		return a, err
 	}
+	if !j.hasAnswered && ctx.Err() == nil {
+		err = fmt.Errorf("%w: %w", ErrJoinUnanswered, err)
+	}
 	if j.maybeDone {
 		err = wire.Unsure(err)
 	}
 	return wire.Answer{}, fmt.Errorf("join group %s: %w", j.token.Group.Short(), err)
+}
+
+// noteWait tells the user for whom Join waits, and for how long. A member that was not reached has the time of a dial, or of a
+// meeting in the Mainline DHT.
+func (j *joiner) noteWait(member peer.ID, wasReached bool) {
+	limit := wire.OpeningWait
+	if j.node.HasMainline() {
+		limit = meetingWait
+	}
+	endsEarlier := !j.until.IsZero() && time.Until(j.until) < limit-joinWaitNoticed
+
+	predicate := fmt.Sprintf("does not respond: waiting up to %d seconds", limit/time.Second)
+	if wasReached || endsEarlier {
+		_, predicate = retry.Outage{Until: j.until}.Limit(time.Now())
+	}
+	if last, _ := j.noted.Swap(member, predicate); last != predicate {
+		j.waiting(member, predicate)
+	}
+}
+
+// noteWaitIfSlow calls noteWait, unless stop is called within joinWaitNoticed. Once a member has been reached, the outage reports the wait.
+func (j *joiner) noteWaitIfSlow(member peer.ID) (stop func()) {
+	if j.awaited != "" {
+		return func() {}
+	}
+
+	noted := make(chan struct{})
+	timer := time.AfterFunc(joinWaitNoticed, func() {
+		defer close(noted)
+		j.noteWait(member, j.node.Connected(member))
+	})
+	return func() {
+		if !timer.Stop() {
+			<-noted
+		}
+	}
 }
 
 func isJoinRefused(err error) bool {
@@ -105,6 +152,7 @@ func (j *joiner) askEachToJoin(ctx context.Context, r wire.Request) (wire.Answer
 
 		var a wire.Answer
 		ending, err := j.node.WatchExchange(to.ID, func() (err error) {
+			defer j.noteWaitIfSlow(to.ID)()
 			a, err = j.askMemberToJoin(ctx, j.token, to, r)
 			return err
 		})

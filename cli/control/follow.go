@@ -235,5 +235,5 @@ func measureHere(sh share.Share, followed []share.Followed) (size, lacking int64
 // isPublisherAway reports whether an update has failed only because the publisher did not answer.
 func isPublisherAway(err error) bool {
 	code := fault.Of(err).Code
-	return code == fault.NotFound || code == fault.Unreachable || code == fault.Timeout
+	return code == fault.NotFound || code == fault.Unreachable
 }

@@ -161,6 +161,25 @@ func TestMainlineRecoversFromAnEarlyDial(t *testing.T) {
 	lab.CheckSameFile(t, filepath.Join(ann.Dir, "photo.jpg"), filepath.Join(bob.Dir, "photo.jpg"))
 }
 
+func TestMainlineJoinSaysHowLongItWaitsForAnInviterWhoIsOff(t *testing.T) {
+	m := startMainline(t)
+	ann, _ := m.Settle(lab.Router{}, "--internet")
+	daemon := ann.Serve(t, "daemon")
+	ann.Flags = nil // the commands of a group take no settings
+	ann.Must(t, "group", "create", "family")
+	token := ann.Must(t, "group", "invite").Text("token")
+	daemon.Cmd.Process.Kill()
+
+	bob, _ := m.Settle(lab.Router{}, "--internet")
+	bob.Serve(t, "daemon")
+	bob.Flags = nil
+	join := bob.Start(t, "group", "join", token)
+	join.Await(t, "the note", lab.HasMessage("does not respond: waiting up to 30 seconds"))
+	if code, events := join.AwaitEvents(t); code != 11 { // the dial to the other home is dropped
+		t.Errorf("group join has exit code %d, want 11: %v", code, events)
+	}
+}
+
 func TestMainlineJoinsThreeHomesInAGroup(t *testing.T) {
 	m := startMainline(t)
 	ann, _ := m.Settle(lab.Router{}, "--internet")

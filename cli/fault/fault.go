@@ -164,6 +164,12 @@ func (e *Error) PlainKey() string {
 // the request.
 var ErrGone = errors.New("the running p2pshare stopped")
 
+// ErrOutOfTime means that the time that the user has allowed for a command is over. Any other deadline means that a device has not
+// answered. The error also matches context.DeadlineExceeded.
+var ErrOutOfTime = fmt.Errorf("the time is over: %w", context.DeadlineExceeded)
+
+const silenceRemedy = "try again when the other device is on and connected"
+
 const addAgainRemedy = "ask the publisher to add it again"
 
 const leaderFullRemedy = "free some space on the disk of the group's leader, which p2pshare group status shows"
@@ -276,7 +282,10 @@ var causes = []struct {
 	{node.ErrListen, Failed, "", "this device does not have that address, or another program uses it; choose another one with --listen"},
 	{node.ErrHomeLocked, Failed, "", "stop that process, or use another data directory with --home DIR"},
 	{ErrGone, Failed, "", "run the command again"},
-	{context.DeadlineExceeded, Timeout, "timeout", "give it more time with --timeout"},
+	{ErrOutOfTime, Timeout, kindTimeout, "give it more time with --timeout"},
+	{coord.ErrJoinUnanswered, Unreachable, KindUnreachable, "try again when that device is on, and runs p2pshare daemon"},
+	{context.DeadlineExceeded, Unreachable, kindTimeout, silenceRemedy},
+	{node.ErrSilent, Unreachable, kindTimeout, silenceRemedy},
 	{context.Canceled, Interrupted, "interrupted", ""},
 	{fs.ErrNotExist, Failed, KindNoSuchPath, "check the path"},
 	{fs.ErrPermission, Failed, KindNoPermission, "check its owner and its permissions" + PrivacyHint(runtime.GOOS)},
@@ -396,7 +405,7 @@ func Of(err error) *Error {
 		e.Key = "offer.cancelled"
 	}
 	if errors.Is(err, coord.ErrUnsure) {
-		e.markOutcomeUnknown()
+		e.markOutcomeUnknown(errors.Is(err, context.DeadlineExceeded) || errors.Is(err, node.ErrSilent))
 	}
 	e.Reason = e.Code.Reason()
 	e.keepParts(report.SentenceOf(err))
@@ -424,16 +433,20 @@ func convertPinError(e *coord.PinError) *Error {
 	return converted
 }
 
-// markOutcomeUnknown adds to e that a change to a group may or may not have been made. It replaces the code NoQuorum by
-// Timeout, because NoQuorum promises that nothing was changed.
-func (e *Error) markOutcomeUnknown() {
-	switch e.Code {
-	case NoQuorum:
+// markOutcomeUnknown adds to e that a change to a group may or may not have been made. If the cause is a missing answer, the code
+// becomes Timeout, by which scripts know that they must repeat the change. NoQuorum would promise that nothing was changed.
+func (e *Error) markOutcomeUnknown(isDeadline bool) {
+	switch {
+	case e.Code == Unreachable && isDeadline: // the message has the whole text of the error, which names the member
 		e.Code = Timeout
-	case Timeout:
-		e.Message = "timed out"
+	case e.Code == NoQuorum:
+		e.Code = Timeout
+		e.Message += ": " + coord.ErrUnsure.Error()
+	case e.Code == Timeout:
+		e.Message = "timed out: " + coord.ErrUnsure.Error()
+	default:
+		e.Message += ": " + coord.ErrUnsure.Error()
 	}
-	e.Message += ": " + coord.ErrUnsure.Error()
 	hint := "run the same command again: it finds out, and changes nothing twice"
 	switch {
 	case e.Kind == kindLeaderFull: // its hint would say that nothing was written

@@ -45,7 +45,10 @@ func TestErrorsBecomeTheirCodes(t *testing.T) {
 		{share.ErrPetnameTaken, Refused},
 		// A provider that doesn't answer in time must not look like an expired --timeout.
 		{fmt.Errorf("%w: %w", share.ErrUnreachable, context.DeadlineExceeded), Unreachable},
-		{context.DeadlineExceeded, Timeout},
+		{context.DeadlineExceeded, Unreachable},
+		{node.ErrSilent.Mark(os.ErrDeadlineExceeded), Unreachable},
+		{ErrOutOfTime, Timeout},
+		{errors.Join(coord.ErrUnsure, context.DeadlineExceeded), Timeout},
 		{share.ErrRefused, Refused},
 		{share.ErrExists, Refused},
 		{share.ErrNoSpace, NoSpace},

@@ -18,6 +18,7 @@ const (
 	KindUnreachable   = "unreachable"
 
 	kindLeaderFull = "leader_full"
+	kindTimeout    = "timeout"
 )
 
 // KeyCommandRuns is the key of the error that a peer still works for its command. It is for p2pshare itself, and may change.
@@ -25,3 +26,7 @@ const KeyCommandRuns = "error.command_runs"
 
 // IsAboutSyncedFolder reports whether the key of e is one of a synced folder. It is for p2pshare itself, and may change.
 func (e *Error) IsAboutSyncedFolder() bool { return strings.HasPrefix(e.Key, "sync.") }
+
+// IsDeadline reports whether e has no better cause than a deadline, and is not known to be ErrOutOfTime. It is for p2pshare itself,
+// and may change.
+func (e *Error) IsDeadline() bool { return e.Code == Unreachable && e.Kind == kindTimeout }

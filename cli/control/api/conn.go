@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -47,14 +48,14 @@ func Connect(ctx context.Context, dial func(ctx context.Context, network, addr s
 		// Some commands send many requests at the same time.
 		MaxIdleConnsPerHost: 256,
 	}}}
-	bounded, cancel := WithTimeout(ctx, timeout.Seconds())
+	bounded, cancel := context.WithTimeout(ctx, cmp.Or(timeout, TimeoutMax))
 	defer cancel()
 	err := c.Fetch(bounded, PathID, &c.hello)
 	switch {
 	case err == nil:
 		return c, nil
 	case ctx.Err() != nil:
-		return nil, ctx.Err()
+		return nil, JudgeDeadline(ctx, ctx.Err())
 	case errors.As(err, new(*fault.Error)), errors.Is(err, fs.ErrPermission):
 		return nil, err
 	}
@@ -150,7 +151,7 @@ func (c *Client) sendRequest(ctx context.Context, method, path string, payload [
 // err as a fault.ErrGone.
 func GoneUnlessDone(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
-		return ctx.Err()
+		return JudgeDeadline(ctx, ctx.Err())
 	}
 	return fmt.Errorf("%w: %w", fault.ErrGone, err)
 }

@@ -169,16 +169,3 @@ func (b *patientBody) Read(p []byte) (int, error) {
 	b.control.SetReadDeadline(time.Now().Add(UploadStall))
 	return b.Reader.Read(p)
 }
-
-// WithTimeout returns ctx with a timeout in seconds. There is no timeout if seconds is 0 or exceeds
-// TimeoutMax. A search without a result continues until shortly before the timeout.
-func WithTimeout(ctx context.Context, seconds float64) (context.Context, context.CancelFunc) {
-	if seconds <= 0 || seconds > TimeoutMax.Seconds() {
-		return context.WithCancel(ctx)
-	}
-	timeout := time.Duration(seconds * float64(time.Second))
-	return context.WithTimeout(withSearchTime(ctx, timeout), timeout)
-}
-
-// TimeoutMax is the longest time that a request may set: ten years.
-const TimeoutMax = 10 * 365 * 24 * time.Hour

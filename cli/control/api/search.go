@@ -16,17 +16,8 @@ const timeoutHeader = "P2pshare-Timeout"
 // verdictTime is how long before a timeout a search ends, so that the client learns why nothing was found.
 const verdictTime = 2 * time.Second
 
-type userDeadlineKey struct{}
-
-// WithUserTimeout returns a context for a Client that ends after the time that the user allows. Unlike with other
-// deadlines, the peer uses this time for its searches.
-func WithUserTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
-	end := time.Now().Add(d)
-	return context.WithDeadline(context.WithValue(ctx, userDeadlineKey{}, end), end)
-}
-
 func setTimeoutHeader(r *http.Request) {
-	if end, ok := r.Context().Value(userDeadlineKey{}).(time.Time); ok {
+	if end, ok := r.Context().Value(ownEndKey{}).(time.Time); ok && !end.IsZero() {
 		r.Header.Set(timeoutHeader, strconv.FormatFloat(time.Until(end).Seconds(), 'f', 3, 64))
 	}
 }

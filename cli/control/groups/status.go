@@ -117,7 +117,7 @@ func (g *GroupStatus) setProblem(err error) {
 	e := fault.Of(err)
 	g.Problem = e.Message
 	g.ProblemKey = e.PlainKey()
-	if e.Code != fault.NoQuorum && e.Code != fault.Timeout {
+	if e.Code != fault.NoQuorum && !e.IsDeadline() {
 		g.Hint = e.Hint
 	}
 }

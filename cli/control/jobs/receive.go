@@ -70,14 +70,16 @@ func (s *Server) receiveFiles(ctx context.Context, g *errgroup.Group, r *http.Re
 	ctx, cancel := api.WithTimeout(r.Context(), req.Timeout)
 	defer cancel()
 
+	var last api.Event
 	switch {
 	case req.Offer != "":
-		return s.receiveFromInbox(ctx, req, out)
+		last, err = s.receiveFromInbox(ctx, req, out)
 	case req.Detached:
-		return s.receiveInBackground(ctx, req, code, options, out)
+		last, err = s.receiveInBackground(ctx, req, code, options, out)
 	default:
-		return s.receiveByCode(ctx, req, code, options, out)
+		last, err = s.receiveByCode(ctx, req, code, options, out)
 	}
+	return last, api.JudgeDeadline(ctx, err)
 }
 
 func (s *Server) parseReceive(req ReceiveRequest) (code share.Code, o share.ReceiveOptions, err error) {

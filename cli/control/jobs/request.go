@@ -86,7 +86,7 @@ func (s *Server) requestAndReceiveFiles(ctx context.Context, g *errgroup.Group, 
 	out.Send(s.cfg.Offers.Asked(ctx, &page, request, req.WebPage, req.Address, out))
 	state, err := in.downloadUntilRequestEnds(ctx)
 	if err != nil {
-		return nil, err
+		return nil, api.JudgeDeadline(ctx, err)
 	}
 	in.mu.Lock()
 	received := in.received

@@ -238,7 +238,7 @@ func (s *Server) serveDownloadRequest(
 	whole, cancel := api.WithTimeout(r.Context(), req.Timeout)
 	defer cancel()
 	got, err := s.runPausable(whole, t, func(ctx context.Context) (share.Got, error) { return s.attemptDownload(ctx, t, options) })
-	err = s.transfers.explainCancel(t, err)
+	err = s.transfers.explainCancel(t, api.JudgeDeadline(whole, err))
 	if err != nil && !errors.Is(err, share.ErrPartial) {
 		return nil, s.cfg.Explain(r.Context(), t.what, err)
 	}

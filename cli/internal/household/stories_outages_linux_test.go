@@ -133,7 +133,7 @@ func TestJoinWaitsOnlyForAMemberThatWasReached(t *testing.T) {
 		g.silenceAfter(bob, func(m wires.Message) bool { return m.From == ann.machine && m.Size > 600 && followsHandshake(m) })
 		join := g.run(bob, "group join %s", forBob)
 		g.expectEnd(g.run(bob, "group create other"), 0, 10*time.Second, true)
-		g.expectEnd(join, 4*time.Minute, 6*time.Minute, false, "does not respond: waiting up to 5 minutes")
+		g.expectEnd(join, 4*time.Minute, 6*time.Minute, false, "ann does not respond: waiting up to 5 minutes", "the group does not answer: "+ann.id)
 		g.expectEnd(g.run(bob, "group join --timeout 20s %s", forBob), 0, 21*time.Second, false)
 
 		time.Sleep(longOutage)

@@ -93,7 +93,7 @@ func getEach(con *console.Console, cmd *cobra.Command, all []string, f getFlags,
 			continue
 		}
 		failed++
-		con.ReportError(fault.Of(err).About(share.Escape(what), `"`))
+		con.ReportError(fault.Of(api.JudgeDeadline(cmd.Context(), err)).About(share.Escape(what), `"`))
 	}
 	if failed > 0 {
 		con.PrintNote("%d of %s failed", failed, human.Plural(len(all), noun))
