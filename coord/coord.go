@@ -272,7 +272,6 @@ func (c *Coord) openGroups() error {
 		g := newGroup(c, dir, f)
 		g.damage = err
 		if err != nil && !errors.Is(err, ErrUnreadable) {
-			g.unreadable.Store(true)
 			g.haltOnError(err)
 		}
 		c.groups[id] = g

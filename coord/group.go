@@ -2,6 +2,7 @@ package coord
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"reflect"
@@ -68,7 +69,6 @@ type Group struct {
 	greetQueue    chan peer.ID       // peers in another epoch that should be contacted
 	unknownVoters chan peer.ID       // capacity 1; a peer that opened a Raft stream, but is not a voter as far as this member knows
 	abrupt        atomic.Bool        // set by tests that simulate a crash, so that leadership is not handed over
-	unreadable    atomic.Bool        // group.json can't be read at the moment, but may be intact
 	stopped       context.Context    // cancelled by endRun
 	endRun        context.CancelFunc // ends Run permanently
 	ended         chan struct{}      // closed when Run has ended
@@ -127,9 +127,12 @@ func (g *Group) groupFile() record.File {
 func (g *Group) updateGroupFile(fn func(*record.File)) error {
 	g.writing.Lock()
 	defer g.writing.Unlock()
-	if g.unreadable.Load() {
-		return g.stopError() // the file may be intact, so do not overwrite it
+	if errors.Is(g.stopError(), ErrHalted) { // the file may not have been read yet
+		if err := g.rereadGroupFile(); err != nil {
+			return fmt.Errorf("%w: %w", ErrHalted, err)
+		}
 	}
+
 	was := g.groupFile()
 	f := was
 	fn(&f)

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
+	"os"
 	"sync"
 	"time"
 
@@ -52,25 +54,32 @@ func (g *Group) haltOnError(err error) {
 }
 
 // awaitRetryAfterHalt keeps the member stopped. It returns nil when it is time to retry, or when ctx has ended.
-// If group.json could not be read before, it reads that file again.
 func (g *Group) awaitRetryAfterHalt(ctx context.Context, why error) error {
 	if errors.Is(why, pinset.ErrUnknownCommand) || errors.Is(why, pinset.ErrBadCommand) || errors.Is(why, ErrDiverged) {
 		return g.stayStopped(ctx, why)
 	}
 	pause, cancel := context.WithTimeout(ctx, haltPause)
 	defer cancel()
-	if err := g.stayStopped(pause, why); err != nil || ctx.Err() != nil || !g.unreadable.Load() {
-		return err
+	return g.stayStopped(pause, why)
+}
+
+// errDirMissing means that the directory of a group has vanished while the peer was running.
+var errDirMissing = errors.New("its files are missing: check that the disk with the data directory is connected")
+
+// rereadGroupFile replaces what the member remembers by what is on the disk. Raft must never start from memory: below the empty
+// mount point of a missing disk it would make a new log, and vote with that. The caller holds g.writing.
+func (g *Group) rereadGroupFile() error {
+	if _, err := os.Stat(g.dir); errors.Is(err, fs.ErrNotExist) {
+		return errDirMissing
 	}
 	f, _, err := record.Read(g.dir, g.id)
 	if err != nil {
-		g.unreadable.Store(!errors.Is(err, ErrUnreadable))
 		return err
 	}
+
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.file = f
-	g.unreadable.Store(false)
 	return nil
 }
 

@@ -125,6 +125,13 @@ func (g *Group) runMemberRepeatedly(ctx context.Context) error {
 
 // runMemberUntilRestart runs the member until it has to stop or restart. See Group for the states.
 func (g *Group) runMemberUntilRestart(ctx context.Context) error {
+	g.writing.Lock()
+	err := g.rereadGroupFile()
+	g.writing.Unlock()
+	if err != nil {
+		return err
+	}
+
 	f := g.groupFile()
 	if why := f.WhyInactive(); why != nil {
 		g.setStopError(nil)

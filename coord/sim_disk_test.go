@@ -63,6 +63,15 @@ func (d *simDisk) setFailing(fails bool) {
 	d.fails = fails
 }
 
+// loseOpenFiles makes all further writes to the open files fail, as after a USB cable was pulled.
+func (d *simDisk) loseOpenFiles() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, f := range d.files {
+		f.isLost = true
+	}
+}
+
 // setHang makes fsyncs hang, or releases them.
 func (d *simDisk) setHang(hang bool) {
 	d.mu.Lock()
@@ -111,6 +120,7 @@ type simFile struct {
 	// hangs is false for the file with the term and vote. raft-wal holds a mutex while it writes there, and
 	// the fake clock would stop while others wait for that.
 	hangs    bool
+	isLost   bool          // guarded by d.mu
 	unsynced []overwritten // guarded by d.mu
 
 	// written is the last data, because Raft often reads its last entries.
@@ -127,7 +137,7 @@ type overwritten struct {
 func (f *simFile) WriteAt(b []byte, off int64) (int, error) {
 	f.d.mu.Lock()
 	defer f.d.mu.Unlock()
-	if f.d.dead {
+	if f.d.dead || f.isLost {
 		return 0, errDead
 	}
 	old := make([]byte, len(b))

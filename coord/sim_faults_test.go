@@ -153,6 +153,32 @@ func TestMemberReadsItsLogAgainAfterAnIOError(t *testing.T) {
 	})
 }
 
+// Ann and Bob have confirmed a pin that Cat lacks. With a new, empty log, Ann would elect Cat.
+func TestMemberWithoutItsDiskDoesNotVote(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const ann, bob, cat = 0, 1, 2
+		s, groups, _ := newFaultTest(t)
+		s.crash(cat)
+		s.mustPin("photo")
+
+		s.unplugDisk(ann)
+		s.eventually("ann has stopped", func() bool {
+			s.pin(1)
+			return errors.Is(groups[ann].Err(), ErrHalted)
+		})
+		s.crash(bob)
+		s.restart(cat)
+		time.Sleep(time.Minute)
+		if leader := s.leader(s.groups()); leader >= 0 {
+			t.Errorf("peer %d leads without the log that has the pin", leader)
+		}
+
+		s.plugDisk(ann)
+		s.eventually("the two decide again", func() bool { return s.pin(2) })
+		s.mustResolve(cat, "photo")
+	})
+}
+
 func TestFullDiskRefusesWritesButServesReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, groups, lead := newFaultTest(t)

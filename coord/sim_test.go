@@ -2,10 +2,13 @@ package coord
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -22,8 +25,8 @@ import (
 
 var seed = flag.Uint64("seed", 0, "simulate this seed alone")
 
-// TestSimulation simulates random failures of a group. Members are isolated, crash, stop, have full disks,
-// are removed and added again, or return to an older disk, while pins are made.
+// TestSimulation simulates random failures of a group. Members are isolated, crash, stop, have full or missing
+// disks, are removed and added again, or return to an older disk, while pins are made.
 // All failures are repaired again and again, and then the test checks: there was never more than one
 // leader in a term, a commit takes at most 10 virtual seconds, all states are equal, no confirmed pin is
 // lost, and no removed or expired pin remains.
@@ -162,12 +165,14 @@ type simulation struct {
 	odd      bool                 // a member's state was changed
 	counts   map[string]int       // number of events of each kind
 	earlier  map[int]earlierDisk  // by peer
+
+	unplugged map[int]string // by peer: where the files of its missing disk are
 }
 
 // newSimulation returns a world with simulated disks and, if inMemory is set, a simulated network.
 func newSimulation(t testing.TB, count int, random *rand.Rand, inMemory bool) *simulation {
 	s := &simulation{random: random, disks: make([]*simDisk, count), won: &sync.Map{}, told: &journal{start: time.Now()},
-		expiring: map[string]time.Time{}, counts: map[string]int{}, earlier: map[int]earlierDisk{}}
+		expiring: map[string]time.Time{}, counts: map[string]int{}, earlier: map[int]earlierDisk{}, unplugged: map[int]string{}}
 	if inMemory {
 		s.net = newSimNet()
 		t.Cleanup(func() { // after the peers have stopped
@@ -241,7 +246,7 @@ func (s *simulation) fault() {
 		j++
 	}
 	lead := s.leader(s.groups())
-	switch n := s.random.IntN(20); n {
+	switch n := s.random.IntN(21); n {
 	case 0, 1:
 		s.cut(i, j, s.someCut(), s.random.IntN(3) == 0)
 	case 2:
@@ -279,6 +284,8 @@ func (s *simulation) fault() {
 		s.changeMembers()
 	case 19:
 		s.corruptState(i)
+	case 20:
+		s.unplugDisk(i)
 	}
 }
 
@@ -352,6 +359,7 @@ func (s *simulation) restart(i int) {
 	if !p.down {
 		return
 	}
+	s.plugDisk(i) // a peer does not start without its data directory
 	if s.net != nil {
 		s.net.setOff(p.n.ID(), whole)
 	}
@@ -371,7 +379,34 @@ func (s *simulation) restartGracefully(i int) {
 		s.t.Errorf("planned stop of peer %d: %v", i, err)
 	}
 	p.Close()
+	s.plugDisk(i)
 	p.start(s.t)
+}
+
+// unplugDisk takes away the disk with the data directory of a running member, and leaves an empty mount point.
+func (s *simulation) unplugDisk(i int) {
+	p := s.peers[i]
+	if p.down || s.unplugged[i] != "" {
+		return
+	}
+	s.counts["unplugged"]++
+	synctest.Wait()
+
+	s.disks[i].loseOpenFiles()
+	s.unplugged[i] = filepath.Join(simDir(s.t), "disk")
+	s.mustChange(errors.Join(os.Rename(p.dir, s.unplugged[i]), os.Mkdir(p.dir, 0o700)))
+}
+
+// plugDisk mounts the disk again, which hides all that was written below the mount point.
+func (s *simulation) plugDisk(i int) {
+	if s.unplugged[i] == "" {
+		return
+	}
+	synctest.Wait()
+
+	dir := s.peers[i].dir
+	s.mustChange(errors.Join(os.RemoveAll(dir), os.Rename(s.unplugged[i], dir)))
+	delete(s.unplugged, i)
 }
 
 // hang makes a member's fsyncs hang for a while.

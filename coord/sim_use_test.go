@@ -310,6 +310,7 @@ func (s *simulation) findWrongReplica() string {
 func (s *simulation) repairAll() {
 	for i := range s.peers {
 		s.cutOff(i, whole)
+		s.plugDisk(i)
 		s.disks[i].setHang(false)
 		s.disks[i].setFull(false)
 		s.stores.store(s.peers[i].n.ID()).setFull(false)

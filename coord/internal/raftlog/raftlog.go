@@ -189,8 +189,8 @@ func Open(dir string, c Config) (*Log, *Snapshots, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	for _, d := range []string{filepath.Join(dir, logDir), filepath.Join(dir, snapshotsDir)} {
-		if err := os.MkdirAll(d, 0o700); err != nil {
+	for _, d := range []string{dir, filepath.Join(dir, logDir), filepath.Join(dir, snapshotsDir)} {
+		if err := os.Mkdir(d, 0o700); err != nil && !errors.Is(err, fs.ErrExist) { // the parent of dir may be on a missing disk
 			return nil, nil, err
 		}
 	}

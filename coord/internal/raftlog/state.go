@@ -167,9 +167,6 @@ func Wipe(dir string, r Rejoin) error {
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
 	if err := createRecordFile(filepath.Join(dir, rejoinName), kindRejoin, rejoinRoom, payload); err != nil {
 		return err
 	}
