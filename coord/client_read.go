@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord/internal/follower"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
+	"github.com/p2pshare/p2pshare/coord/internal/replica"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -407,7 +408,8 @@ func (cl *Client) collectHoldings(ctx context.Context, wait time.Duration, ask m
 	tasks.Wait()
 }
 
-// idsToAskStandIns returns the content for which each member may stand in, because a holder without a replica has not answered.
+// idsToAskStandIns returns the content for which each member may stand in, because a holder without a replica has not answered,
+// or can't store one.
 func idsToAskStandIns(pins []Pin, allMembers []Peer, answers map[content.ID]map[Peer]Holding) map[Peer][]content.ID {
 	ask := map[Peer][]content.ID{}
 	for _, p := range pins {
@@ -416,7 +418,8 @@ func idsToAskStandIns(pins []Pin, allMembers []Peer, answers map[content.ID]map[
 			_, hasAnswered := answers[p.ID][member]
 			return !hasAnswered && !slices.Contains(owners, member)
 		}
-		if len(p.Copies) >= p.Wanted || !slices.ContainsFunc(p.Holders, isSilent) {
+		isOff := func(holder Peer) bool { return isSilent(holder) || replica.CannotStore(answers[p.ID][holder]) }
+		if len(p.Copies) >= p.Wanted || !slices.ContainsFunc(p.Holders, isOff) {
 			continue
 		}
 

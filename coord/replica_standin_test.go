@@ -64,6 +64,30 @@ func TestStandInWithoutRoomLeavesItToTheNext(t *testing.T) {
 	})
 }
 
+func TestHolderThatCannotStoreGetsAStandIn(t *testing.T) {
+	for name, spoil := range map[string]func(*fakeStore){
+		"full":        func(s *fakeStore) { s.full = true },
+		"read-only":   func(s *fakeStore) { s.readOnly = true },
+		"not mounted": func(s *fakeStore) { s.away, s.readOnly = true, true },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s, pin, holder, reserve := newStandInTest(t, func(*simulation) {})
+				store := s.storeAt(holder)
+				store.mu.Lock()
+				spoil(store)
+				store.mu.Unlock()
+				s.restart(holder)
+
+				time.Sleep(2 * time.Minute)
+				if !s.storeAt(reserve[0]).has(pin.ID) || s.storeAt(reserve[1]).has(pin.ID) {
+					t.Errorf("want a copy on the first member of the reserve, and on no other: %s", s.describe())
+				}
+			})
+		})
+	}
+}
+
 func TestStandInGoesOnIfTheHolderIsOnlineForAMoment(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, pin, holder, reserve := newStandInTest(t, func(s *simulation) {

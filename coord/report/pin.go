@@ -100,7 +100,7 @@ type Holding struct {
 	// Volunteers means that the member tries to store a directory although the plan has no room for it. The plan counts
 	// its whole size, but the member may have most of the files already.
 	Volunteers bool `json:"volunteers,omitempty"`
-	// StandsIn means that the member makes a replica in place of a holder that is offline. CanStandIn means that it would,
+	// StandsIn means that the member makes a replica for a holder that is offline or can't store it. CanStandIn means that it would,
 	// because the pin lacks one. Members up to 0.5.0 set neither.
 	StandsIn   bool `json:"stands_in,omitempty"`
 	CanStandIn bool `json:"can_stand_in,omitempty"`

@@ -18,6 +18,9 @@ const mendWait = 20 * time.Second
 // roomWait is how long members may take to make room by deleting earlier versions.
 const roomWait = 20 * time.Second
 
+// standInWait is how long a member that could stand in may take to begin. One of release 0.6.0 only does so for a holder that is offline.
+const standInWait = 45 * time.Second
+
 // attrsWait is how long a member that has a directory may take to get its attributes.
 const attrsWait = 5 * time.Minute
 
@@ -88,6 +91,8 @@ func (w *Wait) Decide(r Round) Step {
 	w.stuckSince = cmp.Or(w.stuckSince, r.At)
 	fewest := w.countSufficient(r.Pin)
 	switch {
+	case awaitsStandIn(r, r.At.Sub(w.stuckSince)):
+		return Continue
 	case len(r.Pin.Unproven) > 0 && r.At.Sub(w.stuckSince) <= mendWait:
 		return Continue
 	case fewest == 0:
@@ -98,6 +103,16 @@ func (w *Wait) Decide(r Round) Step {
 		return FailFew
 	}
 	return Settle
+}
+
+// awaitsStandIn reports whether another member makes a replica in place of a holder, or may soon.
+func awaitsStandIn(r Round, stuckFor time.Duration) bool {
+	for _, x := range r.Holdings {
+		if !replica.CannotStore(x) && (x.StandsIn || (x.CanStandIn && stuckFor < standInWait)) {
+			return true
+		}
+	}
+	return false
 }
 
 // trackLackOfRoom reports whether all planned members that lack their replicas have had no room for roomWait.
@@ -135,7 +150,7 @@ func (w *Wait) hasEnoughProved(r Round) bool {
 	return r.Proved.Copies >= cmp.Or(w.Copies, r.Health.Wanted) && !awaitsOtherDevice
 }
 
-// isStuck reports whether waiting for more replicas is useless. This is so if a planned member's disk is full or broken, or if
+// isStuck reports whether waiting for the planned members is useless. This is so if a planned member's disk is full or broken, or if
 // all planned members have their replicas and no other member can store one.
 func (w *Wait) isStuck(p report.Pin, h report.PinHealth) bool {
 	switch {

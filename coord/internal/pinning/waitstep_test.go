@@ -57,6 +57,8 @@ func TestDecide(t *testing.T) {
 		{"no room", Wait{}, newPin("ab", "ab", "room"), nil, nil, FailFew},
 		{"no room, sealed", Wait{IsSealed: true}, newPin("a", "a", "room"), nil, proved(1, 1), Settle},
 		{"a full disk", Wait{}, newPin("abc", "ab", ""), holdings{"c": {Problem: "no_room", DiskFull: true}}, nil, FailFew},
+		{"a full disk, and a member that can stand in", Wait{}, newPin("abc", "ab", ""), holdings{"c": {Problem: "no_room", DiskFull: true}, "d": {CanStandIn: true}}, nil, Continue},
+		{"a full disk, also at the stand-in", Wait{}, newPin("abc", "ab", ""), holdings{"c": {Problem: "no_room", DiskFull: true}, "d": {StandsIn: true, Problem: "no_room"}}, nil, FailFew},
 		{"a broken disk", Wait{IsSealed: true}, newPin("abc", "ab", ""), holdings{"c": {Problem: "disk"}}, nil, FailFew},
 		{"lost and sealed", Wait{IsSealed: true}, newPin("a", "", ""), holdings{"a": {Problem: "no_source"}}, nil, FailLost},
 		{"lost, with a source", Wait{IsSealed: true, HasSource: true}, newPin("a", "", ""), holdings{"a": {Problem: "no_source"}}, nil, Continue},
@@ -73,6 +75,17 @@ func TestDecide(t *testing.T) {
 		if got != x.want {
 			t.Errorf("%s: Decide = %s, want %s", x.name, got, x.want)
 		}
+	}
+}
+
+// A member of 0.6.0 says that it can stand in, but does not for a holder that is online.
+func TestWaitEndsIfNoMemberStandsIn(t *testing.T) {
+	answers := holdings{"c": {Problem: "no_room", DiskFull: true}, "d": {CanStandIn: true}}
+	var w Wait
+	began := time.Unix(1, 0)
+	w.Decide(w.NewRound(newPin("abc", "ab", ""), answers, began))
+	if got := w.Decide(w.NewRound(newPin("abc", "ab", ""), answers, began.Add(standInWait))); got != FailFew {
+		t.Errorf("after %s, Decide = %s, want %s", standInWait, got, FailFew)
 	}
 }
 

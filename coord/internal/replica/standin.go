@@ -14,15 +14,15 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
-// The grace time protects replicas that exist. One that is missing does not wait for a holder that is offline: the next member
-// in the pin's order that is online and has room stands in. The plan stays as it is, so the stand-in deletes its replica like any
-// member that is not a holder, when all holders have proved theirs.
+// The grace time protects replicas that exist. One that is missing does not wait for a holder that can't, or whose disk is
+// full or broken: the next member in the pin's order that is online and has room stands in. The plan stays as it is, so the
+// stand-in deletes its replica like any member that is not a holder, when all holders have proved theirs.
 //
 // The log says nothing about this, because a member of an earlier release stops at a command that it does not know. Each member
 // asks the others, and decides for itself. If two of them disagree, there is one replica too many for a while.
 
 const (
-	// standInAfter is how long the holders have for a new pin before the others ask whether they are online.
+	// standInAfter is how long the holders have for a new pin before the others ask them about it.
 	standInAfter = 2 * time.Second
 	// standInAgainMax is the longest time between two such questions while a replica is missing.
 	standInAgainMax = 15 * time.Second
@@ -68,7 +68,6 @@ func (r *Replicator) keepStandingIn(ctx context.Context) error {
 
 // A vacancy is a pin with replicas that no holder is going to make.
 type vacancy struct {
-	id      content.ID
 	open    int           // number of such replicas
 	reserve []pinset.Peer // in the order in which they stand in
 }
@@ -77,31 +76,49 @@ func (r *Replicator) chooseStandIns(ctx context.Context, plan *pinset.Plan, shor
 	shortages = slices.DeleteFunc(slices.Clone(shortages), func(s pinset.Shortage) bool {
 		return r.Copies.Has(s.ID) || r.StandsIn(plan, s.ID) || !r.CanStandIn(plan, s.ID)
 	})
-	online := r.askWhoIsOnline(ctx, shortages)
 
-	var vacancies []vacancy
-	for _, s := range shortages {
-		open := s.Missing
-		for _, holder := range s.Awaited {
-			if online[holder] {
-				open--
+	poll := holdingPoll{replicator: r, index: plan.State().Index(), offline: map[pinset.Peer]bool{}}
+	for page := range slices.Chunk(shortages, wire.PageMax) {
+		holders := map[content.ID][]pinset.Peer{}
+		for _, s := range page {
+			holders[s.ID] = s.Awaited
+		}
+		ofHolders := poll.ask(ctx, holders)
+
+		reserves := map[content.ID][]pinset.Peer{}
+		for _, s := range page {
+			if countOpenReplicas(s, ofHolders[s.ID]) > 0 {
+				reserves[s.ID] = listReserveWithoutReplica(plan, s.ID)
 			}
 		}
-		if open > 0 {
-			vacancies = append(vacancies, vacancy{s.ID, open, listReserveWithoutReplica(plan, s.ID)})
-		}
-	}
+		ofReserves := poll.ask(ctx, reserves)
 
-	offline := map[pinset.Peer]bool{}
-	for page := range slices.Chunk(vacancies, wire.PageMax) {
-		answers := r.askReserve(ctx, plan.State().Index(), page, offline)
-		for i, v := range page {
-			if v.fallsTo(r.Self, func(member pinset.Peer) report.Holding { return answers.of(member, i) }) {
-				chosen = append(chosen, v.id)
+		for _, s := range page {
+			v := vacancy{countOpenReplicas(s, ofHolders[s.ID]), reserves[s.ID]}
+			if v.fallsTo(r.Self, ofReserves[s.ID]) {
+				chosen = append(chosen, s.ID)
 			}
 		}
 	}
 	return chosen
+}
+
+// CannotStore reports whether a member has no room for a replica, or no working disk.
+func CannotStore(x report.Holding) bool {
+	return x.Problem == report.ProblemRoom || x.Problem == report.ProblemDisk
+}
+
+// countOpenReplicas returns how many missing replicas no holder is going to make.
+func countOpenReplicas(s pinset.Shortage, answers map[pinset.Peer]report.Holding) int {
+	open := s.Missing
+	for _, holder := range s.Awaited {
+		x, hasAnswered := answers[holder]
+		isUnaware := x.Volunteers // a holder says that only if it has not learned of the pin, for example without a leader
+		if hasAnswered && !CannotStore(x) && !isUnaware {
+			open--
+		}
+	}
+	return open
 }
 
 func listReserveWithoutReplica(plan *pinset.Plan, id content.ID) []pinset.Peer {
@@ -111,57 +128,45 @@ func listReserveWithoutReplica(plan *pinset.Plan, id content.ID) []pinset.Peer {
 	return reserve[:min(len(reserve), reserveAskedMax)]
 }
 
-func (r *Replicator) askWhoIsOnline(ctx context.Context, shortages []pinset.Shortage) (online map[pinset.Peer]bool) {
-	online = map[pinset.Peer]bool{}
-	for _, s := range shortages {
-		for _, holder := range s.Awaited {
-			online[holder] = false
-		}
-	}
-
-	for holder, a := range askMembers(ctx, r.Member, slices.Collect(maps.Keys(online)), wire.Request{Op: wire.OpStatus}) {
-		online[holder] = a.Status != nil && a.Status.Leader != "" // otherwise it does not learn of new pins
-	}
-	return online
+// holdingPoll asks other members about their replicas. A member that does not answer is not asked again.
+type holdingPoll struct {
+	replicator *Replicator
+	index      uint64 // of the state that has the pins
+	offline    map[pinset.Peer]bool
 }
 
-// reserveAnswers has the answers about a list of vacancies.
-type reserveAnswers map[pinset.Peer]wire.Answer
-
-func (a reserveAnswers) of(member pinset.Peer, i int) report.Holding {
-	if list := a[member].Holding; i < len(list) {
-		return list[i]
-	}
-	return report.Holding{}
-}
-
-// askReserve asks the other members that could stand in. It skips those in offline, and adds those that do not answer.
-func (r *Replicator) askReserve(ctx context.Context, index uint64, vacancies []vacancy, offline map[pinset.Peer]bool) reserveAnswers {
-	request := wire.Request{Op: wire.OpHolding, After: index}
+// ask returns the answers about each pin, which include those of its listed members.
+func (p holdingPoll) ask(ctx context.Context, members map[content.ID][]pinset.Peer) map[content.ID]map[pinset.Peer]report.Holding {
+	request := wire.Request{Op: wire.OpHolding, After: p.index}
 	asked := map[pinset.Peer]bool{}
-	for _, v := range vacancies {
-		request.IDs = append(request.IDs, v.id)
-		for _, member := range v.reserve {
-			if member != r.Self && !offline[member] {
+	byPin := map[content.ID]map[pinset.Peer]report.Holding{}
+	for id, list := range members {
+		request.IDs = append(request.IDs, id)
+		byPin[id] = map[pinset.Peer]report.Holding{}
+		for _, member := range list {
+			if member != p.replicator.Self && !p.offline[member] {
 				asked[member] = true
 			}
 		}
 	}
 
-	answers := askMembers(ctx, r.Member, slices.Collect(maps.Keys(asked)), request)
+	answers := askMembers(ctx, p.replicator.Member, slices.Collect(maps.Keys(asked)), request)
 	for member := range asked {
-		_, hasAnswered := answers[member]
-		offline[member] = !hasAnswered
+		a, hasAnswered := answers[member]
+		p.offline[member] = !hasAnswered
+		for i, x := range a.Holding[:min(len(a.Holding), len(request.IDs))] {
+			byPin[request.IDs[i]][member] = x
+		}
 	}
-	return answers
+	return byPin
 }
 
 // fallsTo reports whether a replica is left for self, after those that stand in or have just finished, and those that come first and can.
-func (v vacancy) fallsTo(self pinset.Peer, answerOf func(pinset.Peer) report.Holding) bool {
+func (v vacancy) fallsTo(self pinset.Peer, answers map[pinset.Peer]report.Holding) bool {
 	rank := slices.Index(v.reserve, self)
 	taken := 0
 	for i, member := range v.reserve {
-		if x := answerOf(member); x.StandsIn || x.Verified != 0 || (x.CanStandIn && i < rank) {
+		if x := answers[member]; x.StandsIn || x.Verified != 0 || (x.CanStandIn && i < rank) {
 			taken++
 		}
 	}
@@ -201,7 +206,7 @@ func (r *Replicator) listStandIns(plan *pinset.Plan) []content.ID {
 	return slices.Collect(maps.Keys(r.standIns.chosen))
 }
 
-// CanStandIn reports whether a pin lacks a replica, and this member would make it for a holder that is offline.
+// CanStandIn reports whether a pin lacks a replica, and this member would make it for a holder that can't.
 func (r *Replicator) CanStandIn(plan *pinset.Plan, id content.ID) bool {
 	if _, isShort := plan.ShortageOf(id, r.Self); !isShort || r.Copies.IsUnmounted() {
 		return false
@@ -210,7 +215,7 @@ func (r *Replicator) CanStandIn(plan *pinset.Plan, id content.ID) bool {
 	return r.Copies.Has(id) || r.mayFit(plan.State(), pin)
 }
 
-// StandsIn reports whether this member makes a replica for a holder that is offline, and the group does not count it yet.
+// StandsIn reports whether this member makes a replica for a holder that can't, and the group does not count it yet.
 func (r *Replicator) StandsIn(plan *pinset.Plan, id content.ID) bool {
 	r.standIns.mu.Lock()
 	isChosen := r.standIns.chosen[id]
