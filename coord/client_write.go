@@ -159,13 +159,18 @@ func (cl *Client) Invite(ctx context.Context, as Admission, ttl time.Duration) (
 // predicts that, but a voter may go offline in between. A leader up to 0.5.0 does not check it.
 func (cl *Client) KeepMajority() { cl.keepsMajority.Store(true) }
 
-// Remove removes a member, whether it is online or not.
+// Remove removes a member, whether it is online or not. For this peer itself, it is Leave.
 func (cl *Client) Remove(ctx context.Context, p peer.ID) error {
-	if p == cl.c.node.ID() && cl.isLastMember() {
+	if p == cl.c.node.ID() && cl.c.isMemberOf(cl.group) {
 		return cl.Leave(ctx)
 	}
 	_, err := cl.sendChange(ctx, wire.Request{Op: wire.OpRemove, Peer: Peer(p.String()), KeepMajority: cl.keepsMajority.Load()})
 	return err
+}
+
+func (c *Coord) isMemberOf(id GroupID) bool {
+	g, err := c.groupByID(id)
+	return err == nil && g.groupFile().WhyInactive() == nil
 }
 
 // Leave removes this peer from the group. It returns when this peer has stopped taking part in the group, so

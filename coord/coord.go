@@ -122,6 +122,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/ask"
@@ -197,6 +198,8 @@ type Coord struct {
 	joiners          chan struct{} // semaphore: at most wire.JoinersMax streams of peers that want to join
 	strangerOpenings chan struct{} // semaphore: at most wire.OpeningsMax streams that unknown peers are opening
 
+	hasForgotten atomic.Bool // a group was forgotten since partial downloads were last tidied
+
 	membershipMu sync.Mutex // held while a group is created, joined, followed or removed
 
 	unsettled ask.UnsettledWrites
@@ -245,7 +248,8 @@ func Open(n *node.Node, config Config) (*Coord, error) {
 }
 
 // openGroups opens the groups on disk. A directory without group.json remains after a crash during Create or
-// Join, and is ignored. A group that can't be read is stopped, and does not affect the others.
+// Join, and is ignored. A group that can't be read is stopped, and does not affect the others. One that this peer has
+// left is forgotten.
 func (c *Coord) openGroups() error {
 	entries, err := os.ReadDir(c.dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -261,6 +265,12 @@ func (c *Coord) openGroups() error {
 		dir := filepath.Join(c.dir, e.Name())
 		f, mended, err := record.Read(dir, id)
 		if errors.Is(err, fs.ErrNotExist) && !errors.Is(err, ErrUnreadable) {
+			continue
+		}
+		if err == nil && f.WasLeftBy(c.selfPeer()) {
+			if err := c.deleteGroupDir(dir); err != nil {
+				c.log.Warn("the data of a group that this device has left can't be deleted", "group", f.Name, "err", err)
+			}
 			continue
 		}
 		if err != nil {

@@ -159,3 +159,25 @@ func TestPlanOfOfflineMembers(t *testing.T) {
 		}
 	}
 }
+
+func TestStartForgetsOnlyAGroupThatThisPeerHasLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 3)
+		id := w.createGroup(1)[0].ID()
+		const leaver, expelled = 1, 2
+		w.join(leaver, AsStorage)
+		removed := w.join(expelled, AsStorage)
+		if err := errors.Join(w.peers[leaver].Client(id).Leave(t.Context()), w.peers[0].Client(id).Remove(t.Context(), w.peers[expelled].n.ID())); err != nil {
+			t.Fatal(err)
+		}
+		w.eventually("it knows of its removal", func() bool { return removed.groupFile().Removed != nil })
+
+		for peer, want := range map[int]int{leaver: 0, expelled: 1} {
+			w.peers[peer].crash(t)
+			w.peers[peer].start(t)
+			if got := len(w.peers[peer].Groups()); got != want {
+				t.Errorf("after a restart, peer %d has %d groups, want %d", peer, got, want)
+			}
+		}
+	})
+}

@@ -300,6 +300,11 @@ func (c *Coord) deleteGroupData(ctx context.Context, id GroupID) error {
 	delete(c.groups, id)
 	delete(c.runs, id)
 	c.mu.Unlock()
-	// Delete group.json first, so that the directory is ignored if a crash leaves other files.
-	return errors.Join(os.Remove(filepath.Join(g.dir, record.FileName)), osfile.RemoveAll(g.dir), osfile.SyncDir(c.dir))
+	return c.deleteGroupDir(g.dir)
+}
+
+// deleteGroupDir deletes group.json first, so that the directory is ignored if a crash leaves other files.
+func (c *Coord) deleteGroupDir(dir string) error {
+	c.hasForgotten.Store(true)
+	return errors.Join(os.Remove(filepath.Join(dir, record.FileName)), osfile.RemoveAll(dir), osfile.SyncDir(c.dir))
 }

@@ -208,6 +208,7 @@ func (c *Coord) keepDeletingPartialDownloads(ctx context.Context) error {
 		if err := c.copies.Load(ctx); err != nil || !c.mayDeletePartials() {
 			continue
 		}
+		c.hasForgotten.Store(false)
 		for _, id := range c.copies.Partials() {
 			if ctx.Err() == nil && !c.copies.Has(id) && !c.isWantedByOtherGroup(nil, id) {
 				c.copies.Drop(ctx, id)
@@ -220,12 +221,12 @@ func (c *Coord) keepDeletingPartialDownloads(ctx context.Context) error {
 // mayDeletePartials reports whether partial downloads may be deleted. This is the case if the peer is in no group, or
 // if it has left a group and knows which content its remaining groups need.
 func (c *Coord) mayDeletePartials() bool {
-	left := len(c.Groups()) == 0
+	left := len(c.Groups()) == 0 || c.hasForgotten.Load()
 	for _, g := range c.Groups() {
 		f := g.groupFile()
 		switch {
 		case f.WhyInactive() == nil && g.stopError() == nil:
-		case f.Split == nil && f.Removed != nil && f.Removed.By == c.selfPeer():
+		case f.WasLeftBy(c.selfPeer()):
 			left = true
 		default:
 			return false

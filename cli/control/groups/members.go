@@ -222,9 +222,9 @@ func (s *Server) drainAndLeave(ctx context.Context, c *coord.Coord, req GroupReq
 	if err := cl.Leave(ctx); err != nil {
 		return nil, groupsafety.ExplainLostMajority(err)
 	}
-	done := &GroupDone{Did: "left", Group: g.Name(), ID: g.ID().String(), Left: (*Drained)(&left), HasEnded: hasEnded(c, g.ID())}
+	done := &GroupDone{Did: "left", Group: g.Name(), ID: g.ID().String(), Left: (*Drained)(&left)}
 	done.Copies, done.CopiesSize = c.HeldFor(g.ID())
-	return done, nil
+	return done, forgetLeftGroup(ctx, c, g.ID(), done)
 }
 
 // OtherMembers returns the other members of the groups that this peer is a member of, as far as it knows. c is

@@ -238,14 +238,20 @@ func (c groupChange) leaveGroup(ctx context.Context, done *GroupDone) error {
 	if errors.Is(err, coord.ErrRemoved) || errors.Is(err, coord.ErrSplit) {
 		return c.coord.Forget(ctx, c.group.ID) // this peer is out of the group already, so it only removes its own data
 	}
-	done.HasEnded = hasEnded(c.coord, c.group.ID)
-	return err
+	if err != nil {
+		return err
+	}
+	return forgetLeftGroup(ctx, c.coord, c.group.ID, done)
 }
 
-// hasEnded reports whether this peer, which has just left a group, was its last member. Otherwise the group's data would remain.
-func hasEnded(c *coord.Coord, id coord.GroupID) bool {
-	_, err := c.Find(id.String())
-	return errors.Is(err, coord.ErrNoGroup)
+// forgetLeftGroup deletes the data of a group that this peer has just left. If that is gone already, this peer was the last member.
+func forgetLeftGroup(ctx context.Context, c *coord.Coord, id coord.GroupID, done *GroupDone) error {
+	err := c.Forget(ctx, id)
+	if errors.Is(err, coord.ErrNoGroup) {
+		done.HasEnded = true
+		return nil
+	}
+	return err
 }
 
 func (c groupChange) removeMember(ctx context.Context, done *GroupDone) error {
@@ -253,8 +259,10 @@ func (c groupChange) removeMember(ctx context.Context, done *GroupDone) error {
 		return err
 	}
 	err := c.client.Remove(ctx, c.req.Peer)
-	done.HasEnded = !c.group.Follows && hasEnded(c.coord, c.group.ID)
-	return err
+	if err != nil || c.group.Follows || c.req.Peer != c.server.cfg.Node.ID() {
+		return err
+	}
+	return forgetLeftGroup(ctx, c.coord, c.group.ID, done)
 }
 
 func (c groupChange) grantRole(ctx context.Context, done *GroupDone) error {

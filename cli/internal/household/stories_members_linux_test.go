@@ -1,6 +1,7 @@
 package household
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/p2pshare/p2pshare/node"
@@ -40,4 +41,22 @@ func TestAnotherNetworkKeyNamesGroupsAndMembers(t *testing.T) {
 		w.expect(ann, exitDone, "config set network_key new", needsLine)
 		w.expect(ann, exitDone, "config unset network_key", `^warning: group "office" .*config unset network_key is also needed on `+bob.id+"$")
 	})
+}
+
+func TestEachLeaveForgetsTheGroup(t *testing.T) {
+	for _, leave := range []string{"group leave", "group leave --drain", "group remove SELF"} {
+		tellStory(t, func(w *world) {
+			ann, bob := w.addServer("ann"), w.addServer("bob")
+			w.createGroup(ann, bob)
+			w.expect(ann, exitDone, "group grant "+bob.id+" admin")
+			w.saveFile(ann, "notes.txt", "notes")
+			w.expect(ann, exitDone, "pin --wait notes.txt")
+
+			w.refute(w.expect(bob, exitDone, strings.Replace(leave, "SELF", bob.id, 1)), "has ended")
+			w.expect(bob, exitDone, "group create family")
+			w.saveFile(bob, "plan.txt", "plan")
+			w.expect(bob, exitDone, "pin plan.txt")
+			w.refute(w.expect(bob, exitDone, "status"), "removed")
+		})
+	}
 }

@@ -125,6 +125,11 @@ func (f File) WhyInactive() error {
 	}
 }
 
+// WasLeftBy reports whether the member self has left the group, and was not removed by another.
+func (f File) WasLeftBy(self pinset.Peer) bool {
+	return f.Split == nil && f.Removed != nil && f.Removed.By == self
+}
+
 // sealedGroup is the content of group.json. It has a checksum, because a flipped bit in a name or a number
 // can still be valid JSON.
 type sealedGroup struct {
