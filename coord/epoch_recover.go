@@ -50,7 +50,7 @@ var (
 // stay stopped, and can leave and join again.
 //
 // With the recovery key, Recover also helps a group that has a leader, but no admin. Call it on the leader.
-// Nothing is lost then.
+// Nothing is lost then, and only the admins are removed.
 //
 // If this member has stopped with ErrDiverged and the group has a leader, Recover begins no epoch. It pins
 // the content that the group lacks, and this member rejoins. Nothing is lost then.
@@ -213,7 +213,7 @@ func applyWithoutRaft(files *raftnode.Files, c pinset.Command) error {
 func (g *Group) nextEpochMembers(survey Survey) []pinset.EpochMember {
 	list := []pinset.EpochMember{{Peer: g.c.selfPeer(), Vote: pinset.Voter}}
 	for _, m := range survey.Members {
-		if m.Answers && !m.Self {
+		if !m.Excluded && !m.Self {
 			list = append(list, pinset.EpochMember{Peer: m.Peer, Vote: pinset.Learner})
 		}
 	}

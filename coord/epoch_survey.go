@@ -23,6 +23,8 @@ type Standing struct {
 	Last     uint64 `json:"last"`              // index of the last log entry
 	Leader   Peer   `json:"leader,omitempty"`  // leader that the member knows; left out if it knows none
 	Problem  string `json:"problem,omitempty"` // reason why the member does not answer
+	// true: a recovery would remove the member, which would have to join again
+	Excluded bool `json:"excluded,omitempty"`
 
 	awaitsVote bool // the learner will become a voter, so its answer counts like a voter's
 }
@@ -123,6 +125,11 @@ func (c *Coord) Survey(ctx context.Context, id GroupID) (_ Survey, err error) {
 	}
 	wg.Wait()
 	s.NoAdmin = !slices.ContainsFunc(admins, s.mayBeReachable)
+
+	hasMajority := s.Leader() != "" // then no member can have changes that the recovered group lacks
+	for i, m := range s.Members {
+		s.Members[i].Excluded = !m.Self && !m.Answers && (!hasMajority || slices.Contains(admins, m.Peer))
+	}
 	return s, nil
 }
 

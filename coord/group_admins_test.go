@@ -181,3 +181,34 @@ func TestStartForgetsOnlyAGroupThatThisPeerHasLeft(t *testing.T) {
 		}
 	})
 }
+
+func TestNewAdminKeepsMembersThatAreOff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const admin, sleeper = 0, 4
+		w := newWorld(t, 5)
+		id := w.createGroup(5)[0].ID()
+		w.pin(admin, id, "a")
+		w.peers[admin].crash(t)
+		w.peers[sleeper].crash(t)
+		leader := 0
+		w.eventually("another one leads", func() bool {
+			for i := admin + 1; i < sleeper; i++ {
+				if n, err := w.groupOf(i).activeNode(); err == nil && n.Leads() {
+					leader = i
+				}
+			}
+			return leader > 0
+		})
+
+		if err := w.recover(leader, id, RecoverOptions{Key: w.recovery}); err != nil {
+			t.Fatal(err)
+		}
+		w.pin(leader, id, "b")
+
+		w.peers[admin].start(t)
+		w.peers[sleeper].start(t)
+		w.eventually("the sleeper has caught up", func() bool { return w.hashesAgree([]*Group{w.groupOf(leader), w.groupOf(sleeper)}) })
+		w.pin(sleeper, id, "c")
+		w.eventually("the admin is out", func() bool { return errors.Is(w.groupOf(admin).groupFile().WhyInactive(), ErrRemoved) })
+	})
+}

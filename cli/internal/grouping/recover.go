@@ -41,11 +41,11 @@ and this device rejoins. Nothing is lost on either side. If that group has no le
 any more, --force begins a new epoch.
 
 The command also makes a new admin when all admins are lost: run it with the
-recovery key on the leader.
+recovery key on the leader. That excludes only the admins.
 
-Members that are not reached are excluded: they are refused when they return, and
-can be invited again. If they were only disconnected, they may have continued
-without this device. Their changes since then are lost when they meet it.`,
+Otherwise, members that are not reached are excluded: they are refused when they
+return, and can be invited again. If they were only disconnected, they may have
+continued without this device. Their changes since then are lost when they meet it.`,
 		Args: console.ExpectArgs("", 0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var err error
@@ -160,13 +160,26 @@ func showSurvey(con *console.Console, s groups.GroupSurvey) {
 		}
 		say("  %s  %-7s  %s", share.Escape(string(m.Peer)), m.Vote, what)
 	}
+	if excluded := nameExcludedMembers(con, s); excluded != "" && (s.Leader == "" || s.NoAdmin) {
+		say("these devices are excluded, and will have to join again: %s", excluded)
+	}
 	if s.Leader != "" || len(s.Members) == 0 {
 		return
 	}
 	if silent > 0 {
-		say("%s not reached: their changes after log index %d are lost, and they are excluded", human.Plural(silent, "voter"), s.Members[0].Last)
+		say("%s not reached: their changes after log index %d are lost", human.Plural(silent, "voter"), s.Members[0].Last)
 	}
 	say("the group continues with this device's log, up to log index %d", s.Members[0].Last)
+}
+
+func nameExcludedMembers(con *console.Console, s groups.GroupSurvey) string {
+	var list []string
+	for _, m := range s.Members {
+		if m.Excluded {
+			list = append(list, readMemberNames(con).nameMember(m.Peer))
+		}
+	}
+	return strings.Join(list, ", ")
 }
 
 // readRecoveryKey reads the recovery key from a file, or returns "" if no file is named. The key is no command-line
