@@ -51,7 +51,7 @@ func TestReplicasOfSplitGroupAreNotLeftovers(t *testing.T) {
 		w := newWorld(t, 1)
 		g := w.createGroup(1)[0]
 		w.pinAt(0, g.ID(), "film", 1)
-		if err := g.updateGroupFile(func(f *record.File) { f.Split = &record.Split{Epoch: 1, Lives: w.peers[0].selfPeer()} }); err != nil {
+		if err := g.updateGroupFile(func(f *record.File) { f.Split = &record.Split{Epoch: 1, Lives: "another"} }); err != nil {
 			t.Fatal(err)
 		}
 		g.requestRestart()

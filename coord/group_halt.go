@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -73,6 +74,9 @@ func (g *Group) rereadGroupFile() error {
 		return errDirMissing
 	}
 	f, _, err := record.Read(g.dir, g.id)
+	if errors.Is(err, syscall.EIO) { // a start takes that for damage, but it may pass
+		return fmt.Errorf("read the files of the group: %w", syscall.EIO)
+	}
 	if err != nil {
 		return err
 	}

@@ -271,7 +271,7 @@ func (f *File) AddEpoch(e node.Envelope, r Epoch) {
 // or the previous epoch is still active.
 type Split struct {
 	Epoch  uint64        `json:"epoch"`
-	Record node.Envelope `json:"record"` // the second record
+	Record node.Envelope `json:"record,omitzero"` // the second record
 	// Lives is a member that is still in the previous epoch. It is set instead of Record if this epoch began
 	// with a backup although the group was still active.
 	Lives pinset.Peer `json:"lives,omitempty"`
