@@ -2,7 +2,9 @@ package coord
 
 import (
 	"context"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
@@ -20,6 +22,8 @@ type Draining struct {
 	Short int
 	// Versions is the number of replicas in Contents that are earlier versions of names. Only the holders of a name take them.
 	Versions int
+	// Awaited has the IDs of the members that still have to copy a pin, separated by spaces. A string keeps Draining comparable.
+	Awaited string
 }
 
 // Drain moves this peer's replicas to other members, before it leaves the group. The group assigns no new
@@ -89,6 +93,8 @@ func (g *Group) measureDrainProgress(n *raftnode.Node) (d Draining, noStoreAppli
 	if !member || !own.NoStore {
 		return d, false
 	}
+
+	awaited := map[string]bool{}
 	for p := range state.Pins(content.ID{}) {
 		forThisGroup := g.c.copies != nil && g.c.copies.Has(p.ID) && !g.c.copies.IsForOthers(p.ID, g.id)
 		if !slices.Contains(p.Copies, self) && !forThisGroup {
@@ -110,7 +116,14 @@ func (g *Group) measureDrainProgress(n *raftnode.Node) (d Draining, noStoreAppli
 		if place.Lack != pinset.LackNone && !isAwaited {
 			d.Short++
 		}
+		for _, holder := range place.Holders {
+			if !slices.Contains(p.Copies, holder) {
+				awaited[string(holder)] = true
+			}
+		}
 	}
+
+	d.Awaited = strings.Join(slices.Sorted(maps.Keys(awaited)), " ")
 	return d, true
 }
 

@@ -103,7 +103,12 @@ type PinOrder struct {
 	Brief  bool         // without Wait: leave the replicas and the verdict out of the result, which is then faster
 
 	MayMeanPath bool // the target is a content, but the user's text may be that of a path that is gone
+
+	Except content.ID // BeginPin returns ErrUnchanged if the path has this content; zero: it pins any
 }
+
+// ErrUnchanged is returned for PinOrder.Except. It is for p2pshare itself, and may change.
+var ErrUnchanged = pinning.ErrUnchanged
 
 // PinTarget is a path, or else a content.
 //
@@ -154,6 +159,7 @@ func (pn *Pinner) BeginPin(ctx context.Context, g Known, o PinOrder) (*PinJob, e
 		Ask:         o.Ask,
 		Brief:       o.Brief,
 		MayMeanPath: o.MayMeanPath,
+		Except:      o.Except,
 	})
 }
 

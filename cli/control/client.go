@@ -262,7 +262,8 @@ func (c *Client) PlanGroup(ctx context.Context, req groups.PlanRequest) (*groups
 func (c *Client) Pin(ctx context.Context, req groups.PinRequest, on func(api.Event)) (*groups.Pinned, error) {
 	pinned := false
 	done, err := api.Run[*groups.Pinned](ctx, c.Client, http.MethodPost, groups.PathPins, req, func(e api.Event) {
-		if _, ok := e.(*groups.Copied); ok { // it is about replicas, so the pin exists
+		switch e.(type) {
+		case *groups.Copied, *groups.Repeating: // these come only when the pin exists
 			pinned = true
 		}
 		on(e)
@@ -271,6 +272,11 @@ func (c *Client) Pin(ctx context.Context, req groups.PinRequest, on func(api.Eve
 		err = markUnsureIfInterrupted(ctx, err)
 	}
 	return done, err
+}
+
+// EndRepeat ends the repetition of a pin. It is for p2pshare itself, and may change.
+func (c *Client) EndRepeat(ctx context.Context, req groups.EndRepeatRequest) (*groups.RepeatsEnded, error) {
+	return api.Call[*groups.RepeatsEnded](ctx, c.Client, http.MethodDelete, groups.PathRepeatedPins, req)
 }
 
 func (c *Client) Unpin(ctx context.Context, req groups.PinRequest) (*groups.Unpinned, error) {

@@ -43,6 +43,8 @@ type PinProgress struct {
 	ID content.ID
 	PinHealth
 	Silent Peer // member that should store a replica, and does not answer; empty: none
+	// SilentVoter is a voter that does not answer, while the group lacks its majority. The other fields are then not current.
+	SilentVoter Peer
 
 	RoomMade *RoomMade // if set, nothing else has changed since the last progress
 }

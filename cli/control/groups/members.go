@@ -224,7 +224,7 @@ func (s *Server) drainAndLeave(ctx context.Context, c *coord.Coord, req GroupReq
 	}
 	done := &GroupDone{Did: "left", Group: g.Name(), ID: g.ID().String(), Left: (*Drained)(&left)}
 	done.Copies, done.CopiesSize = c.HeldFor(g.ID())
-	return done, forgetLeftGroup(ctx, c, g.ID(), done)
+	return done, s.forgetLeftGroup(ctx, c, g.ID(), done)
 }
 
 // OtherMembers returns the other members of the groups that this peer is a member of, as far as it knows. c is

@@ -163,11 +163,14 @@ func (s *Server) followGroup(ctx context.Context, c *coord.Coord, req GroupReque
 	return &GroupDone{Did: "following", Group: k.Name, ID: k.ID.String()}, nil
 }
 
-func (c groupChange) unfollowGroup(_ context.Context, _ *GroupDone) error {
+func (c groupChange) unfollowGroup(_ context.Context, done *GroupDone) error {
 	if !c.group.Follows {
 		return fault.Errorf(fault.Usage, "this device is a member of %q", share.Escape(c.group.Name)).WithHint("p2pshare group leave")
 	}
 	_, err := c.coord.Unfollow(c.group.ID.String())
+	if err == nil {
+		c.server.endRepeatsOfGroup(c.group.ID, done)
+	}
 	return err
 }
 
@@ -236,16 +239,18 @@ func (c groupChange) leaveGroup(ctx context.Context, done *GroupDone) error {
 	done.Copies, done.CopiesSize = c.coord.HeldFor(c.group.ID)
 	err := c.client.Leave(ctx)
 	if errors.Is(err, coord.ErrRemoved) || errors.Is(err, coord.ErrSplit) {
+		c.server.endRepeatsOfGroup(c.group.ID, done)
 		return c.coord.Forget(ctx, c.group.ID) // this peer is out of the group already, so it only removes its own data
 	}
 	if err != nil {
 		return err
 	}
-	return forgetLeftGroup(ctx, c.coord, c.group.ID, done)
+	return c.server.forgetLeftGroup(ctx, c.coord, c.group.ID, done)
 }
 
 // forgetLeftGroup deletes the data of a group that this peer has just left. If that is gone already, this peer was the last member.
-func forgetLeftGroup(ctx context.Context, c *coord.Coord, id coord.GroupID, done *GroupDone) error {
+func (s *Server) forgetLeftGroup(ctx context.Context, c *coord.Coord, id coord.GroupID, done *GroupDone) error {
+	s.endRepeatsOfGroup(id, done)
 	err := c.Forget(ctx, id)
 	if errors.Is(err, coord.ErrNoGroup) {
 		done.HasEnded = true
@@ -262,7 +267,7 @@ func (c groupChange) removeMember(ctx context.Context, done *GroupDone) error {
 	if err != nil || c.group.Follows || c.req.Peer != c.server.cfg.Node.ID() {
 		return err
 	}
-	return forgetLeftGroup(ctx, c.coord, c.group.ID, done)
+	return c.server.forgetLeftGroup(ctx, c.coord, c.group.ID, done)
 }
 
 func (c groupChange) grantRole(ctx context.Context, done *GroupDone) error {

@@ -62,6 +62,8 @@ type PinLine struct {
 	// only in GET /pins, for a pin without a verified replica: the newest earlier version of its name that has one
 	Earlier *PinVersion `json:"earlier,omitempty"`
 
+	Repeat *Repeating `json:"repeat,omitempty"` // how this peer repeats the pin of this name; left out: it does not
+
 	Expires time.Time  `json:"expires,omitzero"` // time at which the pin ends; left out: never
 	By      coord.Peer `json:"by"`               // peer that pinned the content last
 	Index   uint64     `json:"index"`            // log index of the last pin of this content
@@ -76,6 +78,7 @@ type pinListing struct {
 	explain bool
 	idle    bool // true if at least one member stores no replicas
 	sealed  map[share.Name]*SealedPin
+	repeats map[string]*Repeating // by the lookup form of the name
 	// addEarlier sets PinLine.Earlier. It is nil if the members are not asked.
 	addEarlier func([]PinLine)
 }
@@ -86,7 +89,7 @@ func (s *Server) listPins(r *http.Request, out *api.Stream) error {
 		return err
 	}
 	how := parseFreshness(r)
-	o := pinListing{explain: api.QueryFlag(r, "explain"), sealed: s.listOpenableSealedPins(r.Context(), g)}
+	o := pinListing{explain: api.QueryFlag(r, "explain"), sealed: s.listOpenableSealedPins(r.Context(), g), repeats: s.listRepeatsByName(g)}
 	o.Stale = how.stale
 	if !how.stale {
 		o.addEarlier = func(lines []PinLine) { s.addEarlierVersions(r.Context(), g, c.Client(g.ID), lines) }
@@ -228,6 +231,9 @@ func pinLines(p coord.Pin, holdings map[coord.Peer]coord.Holding, page coord.Pin
 		line.Name = name
 		line.Date = p.DateOf(i).UTC()
 		line.Sealed = how.sealed[share.Name(name)]
+		if len(how.repeats) > 0 {
+			line.Repeat = how.repeats[share.Name(name).Lookup()]
+		}
 		lines = append(lines, line)
 	}
 	return lines
@@ -333,7 +339,7 @@ func (f *pinsFollowed) sendChangedGroupPins(ctx context.Context, g coord.Known, 
 	if err != nil {
 		return nil
 	}
-	how := pinListing{idle: cl.AnyMemberStoresNothing(reading), sealed: f.server.listOpenableSealedPins(reading, g)}
+	how := pinListing{idle: cl.AnyMemberStoresNothing(reading), sealed: f.server.listOpenableSealedPins(reading, g), repeats: f.server.listRepeatsByName(g)}
 	return f.sendIfChanged(ctx, g, told, st, page, how)
 }
 

@@ -46,6 +46,13 @@ type PinRequest struct {
 	// kind pin_other_device, and one that would replace the version from another path with pin_other_path
 	Ask        bool `json:"ask,omitempty" older:"omit"`
 	AllowEmpty bool `json:"allow_empty,omitempty" older:"omit"` // true: a directory without files may replace one with files
+
+	// Seconds, at least an hour, after which this peer pins the path again, for as long as the name is pinned. It implies "replace",
+	// and the answer is a stream. Left out: an existing repetition goes on.
+	Every float64 `json:"every_s,omitempty"`
+
+	isRepeated bool       // this peer has made the request itself, and no client waits
+	except     content.ID // see coord.PinOrder.Except
 }
 
 // Pinned is the answer of POST /pins, or the last event of its stream.
@@ -131,6 +138,8 @@ type Copied struct {
 	ID content.ID `json:"id"`
 	PinState
 	Silent coord.Peer `json:"silent,omitempty"` // member that should store a replica, and does not answer; left out: none
+	// voter that does not answer, while the group lacks its majority; the state is then not current
+	SilentVoter coord.Peer `json:"silent_voter,omitempty"`
 	// the earlier versions that have made room so far; such an event has no other news
 	RoomMade *report.RoomMade `json:"room_made,omitempty"`
 }
@@ -148,6 +157,10 @@ func (s *Server) addPin(r *http.Request, req PinRequest, out *api.Stream) (api.E
 	if req.Copies < 0 || req.Replicas < 0 || asksTooMany {
 		return nil, fault.Errorf(fault.Usage, "the number of copies must be 1 to %d, or all", coord.ReplicasMax)
 	}
+	if err := req.checkEvery(); err != nil {
+		return nil, err
+	}
+	req.Replace = req.Replace || req.Every > 0 // the first run does what the later ones do
 	if !req.Expires.IsZero() {
 		req.Expires = req.Expires.Add(clockOffsetFromClient(r, time.Now()))
 	}
@@ -194,12 +207,16 @@ func (s *Server) findAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 	}
 
 	order := req.makeOrder(target.PinTarget, out)
+	order.Except = req.except
 	order.MayMeanPath = target.Path == "" && req.mayMeanPath(target.Content.Name)
 	job, err := s.pinner.BeginPin(ctx, g, order)
 	if err != nil {
 		return nil, err
 	}
 	defer job.Close(ctx)
+	if err := s.recordForRepeats(g, req, encodePinned(g, job.Pinned, nil), out); err != nil || req.isRepeated {
+		return nil, err
+	}
 
 	var earlier *EarlierSealed
 	goesBack := req.Replace && job.Path == ""
@@ -243,7 +260,7 @@ func (r PinRequest) makeOrder(target coord.PinTarget, out *api.Stream) coord.Pin
 		Copies:     r.Copies,
 	}
 	o.Progress = func(p report.PinProgress) {
-		out.Send(&Copied{ID: p.ID, PinState: pinState(p.PinHealth), Silent: p.Silent, RoomMade: p.RoomMade})
+		out.Send(&Copied{ID: p.ID, PinState: pinState(p.PinHealth), Silent: p.Silent, SilentVoter: p.SilentVoter, RoomMade: p.RoomMade})
 	}
 	return coord.PinOrder{PinPathOptions: o, Target: target, Ask: r.Ask, Brief: r.Brief}
 }

@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -86,6 +87,10 @@ func (s *Server) sealAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 		return nil, explainSealingError(err, req.Path)
 	}
 	defer staged.Release()
+	if staged.Head.ID == req.except {
+		return nil, cmp.Or(s.cfg.Sealed.Unstage(ctx, staged.Dir), coord.ErrUnchanged)
+	}
+
 	order := req.makeSealedOrder(staged, out)
 	job, err := s.pinner.BeginPin(ctx, g, order)
 	if err != nil {
@@ -99,6 +104,10 @@ func (s *Server) sealAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 	}
 	order.Sealed.CannotRestore = begun.Sealed.Ungranted != ""
 	out.Send(begun)
+	if err := s.recordForRepeats(g, req, &begun.Pinned, out); err != nil || req.isRepeated {
+		return nil, err
+	}
+
 	s.warnOfOutsideReaders(cl, req.Sealed.Readers, out)
 	s.warnOfSurprisesForReaders(ctx, req.Path, staged.Head, out)
 	if err := job.Complete(ctx); err != nil {

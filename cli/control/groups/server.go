@@ -18,6 +18,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/aliases"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/internal/repeating"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/coord/sealed"
@@ -97,6 +98,8 @@ type GroupDone struct {
 	Copies     int          `json:"copies_here,omitempty"`       // after leaving a group: number of the group's replicas that stay on this disk
 	CopiesSize int64        `json:"copies_here_bytes,omitempty"` // after leaving a group: bytes of its replicas that stay on this disk
 	HasEnded   bool         `json:"ended,omitempty"`             // after leaving a group: true if this peer was its last member, so the group has ended
+
+	EndedRepeats []Repeating `json:"ended_repeats,omitempty"` // after leaving or unfollowing a group: the pins that this peer no longer repeats
 }
 
 // Drained reports which replicas still have to be moved to other members before this peer can leave.
@@ -106,6 +109,8 @@ type Drained struct {
 	Short    int   `json:"short"`    // number of replicas that can't be moved, because no other member has space for them
 
 	Versions int `json:"versions,omitempty"` // number of the replicas to be moved that are earlier versions of names
+	// IDs of the members that still have to copy a pin, separated by spaces
+	Awaited string `json:"awaited,omitempty"`
 }
 
 func (*GroupDone) Event() string { return "group" }
@@ -117,6 +122,7 @@ const (
 )
 
 type Config struct {
+	Home    string // the data directory, where repeated pins are recorded; empty: none can be made
 	Node    *node.Node
 	Library *share.Library
 	// Coord manages the groups of this peer. It is nil if the peer can't take part in groups.
@@ -142,15 +148,16 @@ type Config struct {
 
 // Server answers the operations on groups and their pins.
 type Server struct {
-	cfg    Config
-	pinner *coord.Pinner // nil if Config.Coord is nil
-	weak   sync.Map      // the last weakPins, by coord.GroupID
+	cfg     Config
+	pinner  *coord.Pinner // nil if Config.Coord is nil
+	repeats *repeating.List
+	weak    sync.Map // the last weakPins, by coord.GroupID
 
 	restoring sync.Mutex // held during a restore with a recovery phrase, because two peers must not have one identity
 }
 
 func New(cfg Config) *Server {
-	s := &Server{cfg: cfg}
+	s := &Server{cfg: cfg, repeats: repeating.Open(cfg.Home)}
 	if cfg.Coord == nil {
 		return s
 	}
@@ -164,9 +171,14 @@ func New(cfg Config) *Server {
 
 // Run looks after the pins of this peer until ctx ends.
 func (s *Server) Run(ctx context.Context) {
-	if s.pinner != nil {
-		s.pinner.Run(ctx)
+	if s.pinner == nil {
+		return
 	}
+
+	var running sync.WaitGroup
+	running.Go(func() { s.repeats.Run(ctx, repeater{s}) })
+	s.pinner.Run(ctx)
+	running.Wait()
 }
 
 func (s *Server) isSelf(p coord.Peer) bool { return string(p) == s.cfg.Node.ID().String() }
@@ -190,6 +202,7 @@ func (s *Server) Routes() []api.Route {
 		api.On("POST", PathPhrase, api.Answers(s.createRecoveryPhrase)),
 		api.On("POST", PathPhraseRestore, api.Runs(s.restoreWithPhrase)).Listing("saved", "done"),
 		api.On("DELETE", PathPins, api.Answers(s.removePin)),
+		api.On("DELETE", PathRepeatedPins, api.Answers(s.endRepeat)),
 		api.On("GET", PathPins, api.Streams(s.listPins)).Listing("pins", ""),
 		api.On("GET", PathPinVersions, api.Objects(s.listPinVersions)),
 	}

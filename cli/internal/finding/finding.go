@@ -39,6 +39,7 @@ const (
 	AreaFollow = "follow"
 	AreaSync   = "sync"
 	AreaGroup  = "group"
+	AreaPin    = "pin"
 )
 
 // Kind is the declaration of a finding.
@@ -151,7 +152,7 @@ func IsAboutBeingAlone(f api.Finding) bool {
 
 // IsAboutDevice reports whether f is about this device as a whole, and not about some of its shares, folders or groups.
 func IsAboutDevice(f api.Finding) bool {
-	return !slices.Contains([]string{AreaShare, AreaReach, AreaWatch, AreaFollow, AreaSync, AreaGroup}, f.Check)
+	return !slices.Contains([]string{AreaShare, AreaReach, AreaWatch, AreaFollow, AreaSync, AreaGroup, AreaPin}, f.Check)
 }
 
 // CountShareProblems returns the number of shares and shared files that f stands for. Call it in the process that has made f.

@@ -83,3 +83,19 @@ var (
 		text:   "the disk for the copies of {member} fails or is read-only, so some are missing",
 		remedy: "there, " + RepairDiskRemedy})
 )
+
+// Pins that this device repeats.
+var (
+	RepeatOverdue = declare(Kind{area: AreaPin, key: "group.repeat_overdue", weight: api.Fail,
+		text:   "this repeated pin has not been found on another device {cause}",
+		remedy: "it catches up automatically once that is solved; to end it: p2pshare pin {typed} --every never"})
+	RepeatUnpinned = declare(Kind{area: AreaPin, key: "group.repeat_unpinned", weight: api.Warn,
+		text:   "this repeated pin has stopped, because its name is no longer pinned",
+		remedy: "to go on, pin it again with --every; to agree: p2pshare pin {typed} --every never"})
+	RepeatWarned = declare(Kind{area: AreaPin, key: "group.repeat_warned", weight: api.Warn,
+		text:   "in the last run of this repeated pin, {cause}",
+		remedy: "this is shown until the next run; to run it now: {again}"})
+	RepeatsUnreadable = declare(Kind{area: AreaPin, key: "group.repeats_unreadable", weight: api.Fail,
+		text:   "no pin is repeated: {cause}",
+		remedy: "make that file readable, or update p2pshare; then restart the daemon"})
+)

@@ -293,6 +293,7 @@ func printGroupDone(con *console.Console, d *groups.GroupDone) {
 	default:
 		con.PrintInfo("%s  %s%s", did, name, id)
 	}
+	noteEndedRepeats(con, d.EndedRepeats)
 	if d.HasEnded {
 		con.PrintNote("this device was the last member, so the group has ended")
 	} else if d.Did == "removed" {
@@ -385,8 +386,19 @@ func printDraining(con *console.Console, d *groups.Drained) {
 	case d.Short == d.Contents:
 		con.PrintEventAsNote(d, fmt.Sprintf("no other member has room for %s, %s", human.Plural(d.Contents, "content"), human.Size(d.Bytes)))
 	default:
-		con.PrintEventAsNote(d, fmt.Sprintf("%s, %s, still to be copied to other members", human.Plural(d.Contents, "content"), human.Size(d.Bytes)))
+		con.PrintEventAsNote(d, fmt.Sprintf("%s, %s, still to be copied to %s", human.Plural(d.Contents, "content"), human.Size(d.Bytes), nameAwaited(con, d)))
 	}
+}
+
+func nameAwaited(con *console.Console, d *groups.Drained) string {
+	var awaited []coord.Peer
+	for id := range strings.FieldsSeq(d.Awaited) {
+		awaited = append(awaited, coord.Peer(id))
+	}
+	if len(awaited) == 0 {
+		return "other members"
+	}
+	return readMemberNames(con).nameMembers(awaited)
 }
 
 func linkCommand(con *console.Console) *cobra.Command {

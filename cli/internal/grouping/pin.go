@@ -24,7 +24,7 @@ import (
 func PinCommand(con *console.Console) *cobra.Command {
 	var req groups.PinRequest
 	var expire time.Duration
-	var replicas string
+	var replicas, every string
 	var sealed sealFlags
 
 	cmd := &cobra.Command{
@@ -53,12 +53,16 @@ Only this device, devices named with --reader and the owner of the recovery
 phrase can open it.`,
 		Example: `  p2pshare pin report.pdf --wait     # return when the copies exist
   p2pshare pin report.pdf --replace  # pin a new version
+  p2pshare pin Documents --every 1d  # and a new one each day
   p2pshare pin taxes --sealed        # encrypt it first
   p2pshare pin photos --replicas all --expire 30d
   p2pshare pin taxes --sealed --recovery-file recovery.txt
   find . -name '*.pdf' | p2pshare pin -`,
 		Args: console.ExpectArgs("a WHAT", 1, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if strings.EqualFold(every, everyNever) {
+				return endRepeats(con, cmd, req.Group, args)
+			}
 			if req.Copies > 0 {
 				req.Wait = true
 			}
@@ -74,6 +78,11 @@ phrase can open it.`,
 
 			var err error
 			req.Replicas, err = parseReplicas(cmd, replicas)
+			if err != nil {
+				return err
+			}
+
+			req.Every, err = parseEvery(cmd, every)
 			if err != nil {
 				return err
 			}
@@ -122,6 +131,7 @@ phrase can open it.`,
 	flags.BoolVar(&req.Replace, "replace", false, "pin it even if the name means another file in the group")
 	flags.BoolVar(&req.AllowEmpty, "allow-empty", false, "with --replace: let a folder without files replace one with files")
 	console.AddSpanFlag(cmd, &expire, "expire", "unpin it after this `SPAN`, such as 12h or 30d")
+	flags.StringVar(&every, "every", "", "pin the path again once in each `SPAN`, such as 1d, as with --replace; never ends that")
 	flags.BoolVar(&req.Literal, "literal", false, "WHAT is a name, even if it looks like a link, ID or code")
 	addGroupFlag(cmd, &req.Group)
 	sealed.addFlagsTo(cmd)
@@ -172,6 +182,8 @@ func printPinEvent(con *console.Console, e api.Event) {
 	switch e := e.(type) {
 	case *groups.Sealed:
 		printSealed(con, e)
+	case *groups.Repeating:
+		printRepeating(con, e)
 	case *api.Warning:
 		con.PrintEventAsWarning(e, e.Message)
 	case *groups.Copied:
@@ -180,6 +192,10 @@ func printPinEvent(con *console.Console, e api.Event) {
 }
 
 func copyProgressText(c *groups.Copied, names memberNames) string {
+	if c.SilentVoter != "" {
+		return "waiting for " + names.nameMember(c.SilentVoter) + ", without whose vote the group can't confirm copies; switch it on"
+	}
+
 	text := pinStateText(c.PinState)
 	if obstacle := describeObstacle(c, names); obstacle != "" {
 		text += ": " + obstacle

@@ -154,6 +154,9 @@ func listPinTimes(p groups.PinLine) (times []string) {
 	if !p.Expires.IsZero() {
 		times = append(times, "expires "+p.Expires.Local().Format("2006-01-02 15:04"))
 	}
+	if p.Repeat != nil {
+		times = append(times, describeRepeat(p.Repeat))
+	}
 	return times
 }
 

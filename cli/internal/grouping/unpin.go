@@ -66,6 +66,7 @@ func unpinAndPrint(ctx context.Context, con *console.Console, use *connect.Sessi
 		noteWayBack(con, done, req.Now)
 	default:
 		noteUnpinned(con, done, req.Now)
+		noteEndedRepeats(con, done.EndedRepeats)
 	}
 	return nil
 }

@@ -39,7 +39,7 @@ var commonFlags = map[string]string{
 	"group invite":  "role ttl group",
 	"group join":    "capacity no-store as",
 	"group restore": "key sealed check output at",
-	"pin":           "wait replicas replace expire hidden sealed recovery-file group",
+	"pin":           "wait replicas replace every expire hidden sealed recovery-file group",
 	"pins":          "explain group verbose",
 	"verify":        "",
 

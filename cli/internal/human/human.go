@@ -50,7 +50,7 @@ func Problems(p api.Problems, shownMax int) string {
 func ProblemLine(f api.Finding) string {
 	about := ""
 	switch f.Check {
-	case finding.AreaGroup, finding.AreaDisk, finding.AreaSync, finding.AreaFollow, finding.AreaWatch, finding.AreaCatalog, finding.AreaDesktop:
+	case finding.AreaGroup, finding.AreaPin, finding.AreaDisk, finding.AreaSync, finding.AreaFollow, finding.AreaWatch, finding.AreaCatalog, finding.AreaDesktop:
 		about = f.Check + " " + f.Subject + ": "
 	case finding.AreaClock:
 		about = "clock: "

@@ -58,7 +58,7 @@ func attendDesktop(ctx context.Context, con *console.Console, use *connect.Sessi
 func (a *attendant) run(ctx context.Context) {
 	library := a.use.Own.Library
 	a.filter.markKnown(slices.DeleteFunc(a.collectNotices(), func(n notice) bool { return n.waits })) // arrivals of earlier runs
-	var uploads, offers, synced, followed <-chan struct{}                                             // nil while a look is due
+	var uploads, offers, synced, followed, repeated <-chan struct{}                                   // nil while a look is due
 	look := time.After(0)
 	for {
 		select {
@@ -72,6 +72,7 @@ func (a *attendant) run(ctx context.Context) {
 			synced = library.SyncingChanged()
 			followed = library.FollowingChanged()
 			uploads = a.use.Own.Control.Links().NextArrival()
+			_, repeated = a.use.Own.Control.Groups().RepeatAlarms()
 			all := a.collectNotices()
 			a.updateTray(all)
 			if wait := a.notifyOfNews(all); wait > 0 {
@@ -82,11 +83,13 @@ func (a *attendant) run(ctx context.Context) {
 		case <-offers:
 		case <-synced:
 		case <-followed:
+		case <-repeated:
 		}
 		uploads = nil
 		offers = nil
 		synced = nil
 		followed = nil
+		repeated = nil
 		look = time.After(lookDelay)
 	}
 }
@@ -98,7 +101,11 @@ func (a *attendant) chooseTexts() language.Texts {
 func (a *attendant) collectNotices() []notice {
 	texts := a.chooseTexts()
 	own := a.use.Own
-	return append(listNotices(own.Library, share.ReadTrust(a.use.Settings.Home), texts), describeBrowserUploads(own.Control.Links().Lines(), texts)...)
+	failing, _ := own.Control.Groups().RepeatAlarms()
+	return slices.Concat(
+		listNotices(own.Library, share.ReadTrust(a.use.Settings.Home), texts),
+		describeBrowserUploads(own.Control.Links().Lines(), texts),
+		describeFailingRepeats(failing, texts))
 }
 
 func (a *attendant) updateTray(all []notice) {

@@ -76,6 +76,14 @@ func describeBrowserUploads(served []*links.ServingLink, texts language.Texts) (
 	return all
 }
 
+func describeFailingRepeats(paths []string, texts language.Texts) (all []notice) {
+	for _, path := range paths {
+		text := texts.Say("noticeRepeatFails", "{name}", shortenName(filepath.Base(path)))
+		all = append(all, notice{id: "repeat" + path, text: text, waits: true, view: "groups"})
+	}
+	return all
+}
+
 func nameItems(first string, count int, texts language.Texts) string {
 	if count <= 1 {
 		return shortenName(first)

@@ -209,13 +209,23 @@ function makePin(group, p) {
       health.className = 'tag ' + (unconfirmed ? 'warn' : healths[p.health] ?? 'warn')
       bar.hidden = p.health !== 'copying' || !p.total
       if (p.total) bar.value = p.done / p.total
-      setText(meta, [p.date && dayAndClock(p.date), size(p.size), secret ? t.isSealed : t.isReadable, t.copiesReady(p.verified, p.wanted), p.eta_s ? t.left(span(p.eta_s)) : '', need(p)].filter(Boolean).join(' · '))
+      setText(meta, [p.date && dayAndClock(p.date), size(p.size), secret ? t.isSealed : t.isReadable, t.copiesReady(p.verified, p.wanted), p.eta_s ? t.left(span(p.eta_s)) : '', need(p), ...describeRepeat(p.repeat)].filter(Boolean).join(' · '))
       inviting.hidden = !p.lack || p.health === 'ok' || !group().can_invite
       stop.hidden = !group().can_pin
       const all = [...(p.copies ?? []).map(c => ({ ...c, there: true })), ...(p.absent ?? []).map(peer => ({ peer }))]
       keyed(copies, all, c => c.peer + ' ' + !!c.there, makeCopy)
     },
   }
+}
+
+/**
+ * describeRepeat says how often this device pins a name again, and when that last reached another device.
+ * @param {{every_s: number, safe_at?: string}} [repeat]
+ * @returns {string[]}
+ */
+function describeRepeat(repeat) {
+  if (!repeat) return []
+  return [t.repeatedEvery(span(repeat.every_s)), repeat.safe_at ? t.foundElsewhere(ago(repeat.safe_at)) : t.notFoundElsewhere]
 }
 
 // need describes what the user can do if a pin has too few copies.

@@ -66,6 +66,9 @@ func (pn *Pinner) beginPinOfPath(ctx context.Context, group report.GroupID, orde
 	return pn.BeginPin(ctx, g, order)
 }
 
+// ErrUnchanged means that the target has the content Order.Except.
+var ErrUnchanged = errors.New("the files have not changed")
+
 // BeginPin pins the target. After a success, the caller must close the job.
 func (pn *Pinner) BeginPin(ctx context.Context, g report.Known, order Order) (_ *Job, err error) {
 	if order.Adopt && g.Follows {
@@ -119,6 +122,9 @@ func (job *Job) repeatSealedPin(ctx context.Context) error {
 func (pn *Pinner) recordAndPin(ctx context.Context, g report.Known, job *Job) error {
 	order := job.order
 	target, here, err := pn.prepareTarget(ctx, g, order)
+	if err == nil && !order.Except.IsZero() && target.Content.ID == order.Except {
+		err = ErrUnchanged
+	}
 	if err != nil {
 		pn.finishRecord(ctx, here, false, err)
 		return err

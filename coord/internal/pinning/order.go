@@ -20,6 +20,7 @@ type Order struct {
 	Ask         bool
 	Brief       bool
 	MayMeanPath bool
+	Except      content.ID
 
 	// These fields are set if this peer pins the new state of changed files.
 	renewedName  share.Name

@@ -29,12 +29,25 @@ func (pn *Pinner) awaitProvenReplicas(ctx context.Context, job *Job) error {
 	}
 
 	var last report.PinProgress
+	tell := func(progress report.PinProgress) {
+		if progress != last && order.Progress != nil {
+			order.Progress(progress)
+			last = progress
+		}
+	}
+
 	var nextCheck time.Time
 	var room roomWatch
 	start := time.Now()
 	for {
 		p, holdings, err := job.awaitPinStatus(ctx)
 		if wire.Unavailable(err) && ctx.Err() == nil {
+			progress := last
+			progress.ID = job.ID
+			progress.SilentVoter = job.findSilentVoter(ctx)
+			if progress.SilentVoter != "" {
+				tell(progress)
+			}
 			continue
 		}
 		if err != nil {
@@ -43,10 +56,7 @@ func (pn *Pinner) awaitProvenReplicas(ctx context.Context, job *Job) error {
 
 		round := wait.NewRound(p, holdings, time.Now())
 		progress := report.PinProgress{ID: job.ID, PinHealth: round.Health, Silent: pn.findAwaitedHolder(p, holdings, order.Copies)}
-		if progress != last && order.Progress != nil {
-			order.Progress(progress)
-			last = progress
-		}
+		tell(progress)
 
 		isCauseOpen := round.Health.DiskFull != "" && round.Health.FullOfVersions == ""
 		if isCauseOpen && time.Since(start) < roomTakerWait {
@@ -141,6 +151,26 @@ func (job *Job) explainEndOfPin(ctx context.Context) error {
 	by := job.pinner.peerDisplayName(b.By)
 	return Errorf(share.ErrNotFound, "%s has pinned a newer version of %s before this one had its copies", by, what).
 		WithHint("p2pshare pins shows the copies of the newer version")
+}
+
+// findSilentVoter returns a voter that does not answer, or "".
+func (job *Job) findSilentVoter(ctx context.Context) report.Peer {
+	members, _ := job.client.Members(ctx, wire.ReadStale) // after an error, there are none
+	var voters []report.Peer
+	for _, m := range members {
+		if m.Vote == report.Voter {
+			voters = append(voters, m.Peer)
+		}
+	}
+
+	asked := report.Pin{ID: job.ID, Holders: voters} // a member answers this question without a majority
+	answers := job.client.Holdings(ctx, []report.Pin{asked})[job.ID]
+	for _, voter := range voters {
+		if _, hasAnswered := answers[voter]; !hasAnswered && ctx.Err() == nil {
+			return voter
+		}
+	}
+	return ""
 }
 
 // findAwaitedHolder returns a holder that does not answer, if the wait can't end without it. Otherwise it returns "".

@@ -64,7 +64,12 @@ func (w *Wait) NewRound(p report.Pin, holdings map[report.Peer]report.Holding, n
 	if max(w.Replicas, w.Copies) > p.Storing {
 		p.Storing = 0 // a number that the user has typed is not lowered to fit the group
 	}
-	return Round{Pin: p, Health: replica.HealthOf(p, holdings), Holdings: holdings, At: now}
+
+	health := replica.HealthOf(p, holdings)
+	if health.Health == report.HealthLost && w.HasSource && health.DiskBroken == "" { // the members have not reached this peer yet
+		health.Health = report.HealthCopying
+	}
+	return Round{Pin: p, Health: health, Holdings: holdings, At: now}
 }
 
 // Decide returns the next step. It returns Prove only for a round without proofs.

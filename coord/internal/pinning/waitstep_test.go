@@ -89,6 +89,16 @@ func TestWaitEndsIfNoMemberStandsIn(t *testing.T) {
 	}
 }
 
+func TestPinWithASourceIsNotLost(t *testing.T) {
+	answers := holdings{"a": {Problem: "no_source"}}
+	for hasSource, want := range map[bool]report.Health{true: report.HealthCopying, false: report.HealthLost} {
+		w := Wait{HasSource: hasSource}
+		if got := w.NewRound(newPin("a", "", ""), answers, time.Unix(1, 0)).Health.Health; got != want {
+			t.Errorf("with HasSource %t, the health is %s, want %s", hasSource, got, want)
+		}
+	}
+}
+
 func TestDamagedReplicaMayBeRepairedBeforeTheWaitFails(t *testing.T) {
 	stuck := newPin("ab", "ab", "room")
 	copying := newPin("abc", "ab", "")

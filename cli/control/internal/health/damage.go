@@ -15,6 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/access"
 	"github.com/p2pshare/p2pshare/cli/control/aliases"
 	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/control/internal/repeating"
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/control/links"
 	"github.com/p2pshare/p2pshare/cli/fault"
@@ -59,6 +60,7 @@ var lostWith = map[string]string{
 	LabelsFile:            "blocked devices are listed without their names",
 	node.BootstrapIDsFile: "an earlier change of a bootstrap peer's ID is no longer reported",
 	HomesFile:             "shares are not found again if your home folder has moved",
+	repeating.FileName:    "pins are no longer repeated: run pin --every again",
 	"networks.json":       "shares from before a change of the network key may be held back",
 }
 
