@@ -285,6 +285,8 @@ var causes = []struct {
 	{ErrOutOfTime, Timeout, kindTimeout, "give it more time with --timeout"},
 	{coord.ErrJoinUnanswered, Unreachable, KindUnreachable, "try again when that device is on, and runs p2pshare daemon"},
 	{context.DeadlineExceeded, Unreachable, kindTimeout, silenceRemedy},
+	{node.ErrGoodbye, Unreachable, KindUnreachable, offlineRemedy},
+	{node.ErrBroken, Unreachable, KindUnreachable, "try again; if it happens again, check the connection to that device"},
 	{node.ErrSilent, Unreachable, kindTimeout, silenceRemedy},
 	{context.Canceled, Interrupted, "interrupted", ""},
 	{fs.ErrNotExist, Failed, KindNoSuchPath, "check the path"},

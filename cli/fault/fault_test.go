@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"slices"
@@ -47,6 +48,8 @@ func TestErrorsBecomeTheirCodes(t *testing.T) {
 		{fmt.Errorf("%w: %w", share.ErrUnreachable, context.DeadlineExceeded), Unreachable},
 		{context.DeadlineExceeded, Unreachable},
 		{node.ErrSilent.Mark(os.ErrDeadlineExceeded), Unreachable},
+		{node.ErrBroken.Mark(io.ErrUnexpectedEOF), Unreachable},
+		{node.ErrGoodbye.Mark(io.ErrUnexpectedEOF), Unreachable},
 		{ErrOutOfTime, Timeout},
 		{errors.Join(coord.ErrUnsure, context.DeadlineExceeded), Timeout},
 		{share.ErrRefused, Refused},
