@@ -90,7 +90,7 @@ var (
 		text:   "this repeated pin has not been found on another device {cause}",
 		remedy: "it catches up automatically once that is solved; to end it: p2pshare pin {typed} --every never"})
 	RepeatUnpinned = declare(Kind{area: AreaPin, key: "group.repeat_unpinned", weight: api.Warn,
-		text:   "this repeated pin has stopped, because its name is no longer pinned",
+		text:   "this repeated pin has stopped, because its name was unpinned",
 		remedy: "to go on, pin it again with --every; to agree: p2pshare pin {typed} --every never"})
 	RepeatWarned = declare(Kind{area: AreaPin, key: "group.repeat_warned", weight: api.Warn,
 		text:   "in the last run of this repeated pin, {cause}",

@@ -164,7 +164,7 @@ func TestRepeatedPinStopsIfAnotherDeviceUnpinsIt(t *testing.T) {
 		r.expect(r.nas, exitDone, "unpin Documents")
 		r.edit()
 		r.skipDays(1, r.nas, r.ann)
-		r.expectProblem("has stopped, because its name is no longer pinned")
+		r.expectProblem("has stopped, because its name was unpinned")
 		r.refute(r.expect(r.nas, exitDone, "pins"), "Documents")
 
 		r.expect(r.ann, exitDone, "pin Documents --every 1d")
