@@ -307,16 +307,21 @@ func (c *simCarrier) take(command any, data io.Reader, timeout time.Duration, mi
 	c.mu.Lock()
 	heartbeat := c.heartbeat
 	c.mu.Unlock()
-	rpcs := c.rpcs
 	if heartbeat != nil && isHeartbeat(command) {
-		heartbeat(rpc)
+		// As with streams, the receiver has its own goroutine. It ends without an answer if it can't store the term.
+		var receiver sync.WaitGroup
+		receiver.Go(func() { heartbeat(rpc) })
+		receiver.Wait()
+
 		select {
-		case a := <-answers: // the normal case, without a timer
+		case a := <-answers:
 			return a, nil
 		default:
+			return raft.RPCResponse{}, net.ErrClosed
 		}
-		rpcs = nil
 	}
+
+	rpcs := c.rpcs
 	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	for {
