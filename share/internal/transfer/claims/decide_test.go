@@ -171,3 +171,15 @@ func TestDeadConnectionsAreNoSignOfLife(t *testing.T) {
 		}
 	}
 }
+
+// Ann has stopped sharing, has come back, and then loses her cable.
+func TestGoodbyeIsForgottenAfterAReturn(t *testing.T) {
+	now := time.Now()
+	gone := Row{}.afterConnect(now).afterFailure(node.ErrGoodbye, now)
+	if got := describeTrouble(gone); got != "has stopped sharing" {
+		t.Errorf("after her goodbye, Ann %s", got)
+	}
+	if got := describeTrouble(gone.afterAnswer(now)); got != "does not respond" {
+		t.Errorf("after her return, Ann %s", got)
+	}
+}

@@ -54,7 +54,7 @@ func (t *Table) NoteWaiting(m *report.Meter, id peer.ID, terms Terms) {
 
 	news := ""
 	t.changeDevice(id, func(d *device) {
-		wait := describeTrouble(d.Err) + ": waiting" + t.describeLimit(t.choosePatience(d, terms))
+		wait := describeTrouble(d.Row) + ": waiting" + t.describeLimit(t.choosePatience(d, terms))
 		if d.senderName == "" {
 			wait += " for it or for another source; downloaded data is kept"
 		}
@@ -68,11 +68,12 @@ func (t *Table) NoteWaiting(m *report.Meter, id peer.ID, terms Terms) {
 	}
 }
 
-func describeTrouble(err error) string {
+func describeTrouble(r Row) string {
 	switch {
-	case errors.Is(err, node.ErrGoodbye):
+	case r.State == Connected: // it has come back since r.Err
+	case errors.Is(r.Err, node.ErrGoodbye):
 		return "has stopped sharing"
-	case errors.Is(err, ErrOverload):
+	case errors.Is(r.Err, ErrOverload):
 		return "is busy"
 	}
 	return "does not respond"
