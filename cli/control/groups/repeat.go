@@ -33,7 +33,7 @@ type Repeating struct {
 	SafeAt time.Time `json:"safe_at,omitzero"` // time at which a run last found its version on another device; left out: none has
 }
 
-// RepeatsEnded is the answer of DELETE /pins/repeated.
+// RepeatsEnded lists the pins that are no longer repeated. It is the answer of DELETE /pins/repeated.
 type RepeatsEnded struct {
 	Ended []Repeating `json:"ended"` // their names stay pinned
 }
@@ -162,7 +162,10 @@ func (s *Server) endRepeats(matches func(repeating.Job) bool) (ended []Repeating
 
 // endRepeatsOfGroup ignores an error, because the next run then finds that the group is gone.
 func (s *Server) endRepeatsOfGroup(id coord.GroupID, done *GroupDone) {
-	done.EndedRepeats, _ = s.endRepeats(func(j repeating.Job) bool { return j.Group == id.String() })
+	ended, _ := s.endRepeats(func(j repeating.Job) bool { return j.Group == id.String() })
+	if len(ended) > 0 {
+		done.Repeats = &RepeatsEnded{ended}
+	}
 }
 
 // endRepeatsOfUnpinned is called after an unpin, which may have removed any number of names. If the group does not answer, the next run

@@ -293,7 +293,9 @@ func printGroupDone(con *console.Console, d *groups.GroupDone) {
 	default:
 		con.PrintInfo("%s  %s%s", did, name, id)
 	}
-	noteEndedRepeats(con, d.EndedRepeats)
+	if d.Repeats != nil {
+		noteEndedRepeats(con, d.Repeats.Ended)
+	}
 	if d.HasEnded {
 		con.PrintNote("this device was the last member, so the group has ended")
 	} else if d.Did == "removed" {
