@@ -69,3 +69,21 @@ func TestGrownSingleFileIsReportedAsInADirectory(t *testing.T) {
 		t.Errorf("after another add, the problems are %v, want none", s.Problems)
 	}
 }
+
+// The watcher of a file replaces its record like that at the start of a daemon.
+func TestShareThatIsReplacedDuringAListIsNotCalledModified(t *testing.T) {
+	t.Parallel()
+	l := openLibrary(t, Config{})
+	dir := t.TempDir()
+	addTo(t, l, sharetest.WriteFile(t, dir, "first", "1"), AddOptions{})
+	addTo(t, l, sharetest.WriteFile(t, dir, "second", "2"), AddOptions{})
+
+	for s, err := range l.List(t.Context()) {
+		if err != nil || s.State != StateShared {
+			t.Errorf("%s is %s, %v", s.Name, s.State, err)
+		}
+		if s.Name == "first" {
+			addTo(t, l, sharetest.WriteFile(t, dir, "second", "edited"), AddOptions{})
+		}
+	}
+}

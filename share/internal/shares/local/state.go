@@ -31,15 +31,24 @@ type changeFinder func(context.Context, catalog.Record) (*report.Problems, error
 
 func (fl *Files) examine(ctx context.Context, s *report.Share, r catalog.Record, findChanged changeFinder) error {
 	err := fl.findStateAndProblems(ctx, s, r, findChanged)
-	if err != nil || ctx.Err() != nil || r.Watch != nil {
+	if err != nil || ctx.Err() != nil {
 		return err
 	}
+
 	if s.State != report.StateShared {
-		if now, _, _ := fl.Catalog.ByPath(r.Path); now.Key != r.Key || now.ID != r.ID || now.Attrs != r.Attrs { // it was replaced meanwhile
+		now, exists, _ := fl.Catalog.ByOwner(r.Owner, r.Path) // after an error, the state of r counts
+		if !exists {
 			return nil
 		}
+		if now.Key != r.Key || now.ID != r.ID || now.Attrs != r.Attrs { // it was replaced meanwhile, and its files are forgotten
+			*s = now.Share
+			return fl.examine(ctx, s, now, findChanged)
+		}
 	}
-	fl.reportIfChanged(*s, r)
+
+	if r.Watch == nil {
+		fl.reportIfChanged(*s, r)
+	}
 	return nil
 }
 
