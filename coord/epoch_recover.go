@@ -37,8 +37,8 @@ var (
 	ErrHasLeader = errors.New("the group has a leader and needs no recovery")
 	// ErrAhead: another member's log is longer. Call Recover on that member.
 	ErrAhead = errors.New("another member's log is longer")
-	// ErrMoved: this member's log has grown since the user confirmed RecoverOptions.Seen.
-	ErrMoved = errors.New("the member's log has changed since it was shown")
+	// ErrMoved: this member's log has grown, or its leader is gone, since the user confirmed RecoverOptions.Seen.
+	ErrMoved = errors.New("the state of the group has changed since it was shown")
 )
 
 // Recover begins a new epoch of a group that has permanently lost its quorum. This member becomes the only
@@ -85,6 +85,8 @@ func (c *Coord) Recover(ctx context.Context, id GroupID, o RecoverOptions) (epoc
 			return 0, sharereport.Errorf("%w: that of %s", ErrAhead, sharereport.MentionMember(string(survey.Ahead())))
 		case self.Last != o.Seen.Last || self.LastTerm != o.Seen.LastTerm:
 			return 0, ErrMoved
+		case leader == "" && o.Seen.Leader != "": // more members would be excluded than the user has seen
+			return 0, sharereport.Errorf("the group has lost its leader, so %w", ErrMoved)
 		}
 	}
 	key, err := chooseEpochSigningKey(g.groupFile(), o.Key, c.node.Key(), c.selfPeer())

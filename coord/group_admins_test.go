@@ -212,3 +212,30 @@ func TestNewAdminKeepsMembersThatAreOff(t *testing.T) {
 		w.eventually("the admin is out", func() bool { return errors.Is(w.groupOf(admin).groupFile().WhyInactive(), ErrRemoved) })
 	})
 }
+
+func TestRecoveryExcludesNobodyWhomItsQuestionDidNotName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 3)
+		id := w.createGroup(3)[0].ID()
+		w.peers[0].crash(t)
+		leader := 0
+		w.eventually("another one leads", func() bool {
+			for i := 1; i < 3; i++ {
+				if n, err := w.groupOf(i).activeNode(); err == nil && n.Leads() {
+					leader = i
+				}
+			}
+			return leader > 0
+		})
+		shown, err := w.peers[leader].Survey(t.Context(), id)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		w.peers[3-leader].crash(t)
+		w.awaitNoLeader(leader, id)
+		if _, err := w.peers[leader].Recover(t.Context(), id, RecoverOptions{Key: w.recovery, Seen: shown.Members[0]}); !errors.Is(err, ErrMoved) {
+			t.Errorf("Recover = %v, want ErrMoved", err)
+		}
+	})
+}
