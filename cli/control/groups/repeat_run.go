@@ -149,6 +149,9 @@ func (s repeater) lookForReplacedVersion(ctx context.Context, cl *coord.Client, 
 	for _, one := range versions.List {
 		if one.ID == v.ID {
 			isKnown = true
+			if one.IsRemoved {
+				seen.Cause = "its last version was unpinned, and only a change of its files or your own pin makes another"
+			}
 			seen.IsSafe = !one.IsRemoved && slices.ContainsFunc(one.Copies, func(p coord.Peer) bool { return !s.isSelf(p) })
 		}
 	}

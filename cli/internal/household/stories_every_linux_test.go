@@ -113,6 +113,16 @@ func TestRepeatedPinDoesNotUndoAWayBack(t *testing.T) {
 	}
 }
 
+func TestRepeatedPinSaysThatItsLastVersionWasUnpinned(t *testing.T) {
+	tellRepeated(t, "", func(r repeatedFolder) {
+		r.edit()
+		r.skipDays(1, r.nas, r.ann)
+		r.expect(r.ann, exitDone, "unpin "+r.capture(r.ann, "pins Documents", `Documents#[0-9a-f]+`))
+		r.skipDays(3, r.nas, r.ann)
+		r.expectProblem("its last version was unpinned")
+	})
+}
+
 func TestRepeatedPinSaysWhyItHasMadeNoCopy(t *testing.T) {
 	tellRepeated(t, "", func(r repeatedFolder) {
 		r.skipDays(1, r.ann)
