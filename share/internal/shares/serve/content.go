@@ -220,7 +220,7 @@ func (d *dataServer) answerSpan(ctx context.Context, q taggedRequest, size int64
 				return err
 			}
 		}
-		buf, err := d.reserveGroup()
+		buf, err := d.reserveGroup(q, content.GroupLen(size, i))
 		if err != nil {
 			return err
 		}

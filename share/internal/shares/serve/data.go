@@ -3,7 +3,6 @@ package serve
 import (
 	"bufio"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -58,16 +57,17 @@ type dataServer struct {
 
 	forgotten int64 // result of fetch.Transfers.CountForgotten before found was looked up
 
-	out   *[serveBatch]byte // buffer for the frames of the next write; nil while there are none
-	used  int               // number of bytes in the buffer out
-	saved int               // number of bytes by which compression has shortened the frames in out
+	out     *writeBuffer // buffer for the frames of the next write; nil while there are none
+	used    int          // number of bytes in the buffer out
+	saved   int          // number of bytes by which compression has shortened the frames in out
+	bundled int          // number of bytes at the end of the used ones that will be compressed together; see compress.go
 
 	windowed   *yielding.Stream // the stream below the rate limit
 	isYielding bool             // what the peer was last told
 
 	compressor *compression.Sender
 	lineRate   atomic.Uint32 // DataRequest.LineRate of the newest request, which may still be in the queue
-	workBegan  time.Time     // end of the last wait, write or chunk group; the time since then was spent on the next group
+	workBegan  time.Time     // end of the last wait, write or compression; the time since then was spent on the next piece
 
 	sending atomic.Bool               // true while the buffer is being written to the stream
 	sent    atomic.Pointer[time.Time] // time of the last write; before the first write, the start of the stream
@@ -78,7 +78,10 @@ type taggedRequest struct {
 	wire.DataRequest
 }
 
-var serveBatches = sync.Pool{New: func() any { return new([serveBatch]byte) }}
+// writeBuffer has room for one write, and for an open bundle.
+type writeBuffer [serveBatch + compression.PieceMax]byte
+
+var serveBatches = sync.Pool{New: func() any { return new(writeBuffer) }}
 
 // ServeData answers the requests of a data stream until it ends.
 func (s *Server) ServeData(ctx context.Context, stream node.Stream) error {
@@ -279,7 +282,9 @@ func (d *dataServer) answerQueuedRequests(ctx context.Context) error {
 
 		d.found = nil
 		clear(d.verdicts)
-		d.workBegan = time.Now()
+		if d.bundled == 0 {
+			d.workBegan = time.Now()
+		}
 		for _, q := range d.batch {
 			err := d.answerRequest(ctx, q)
 			if refused, ok := errors.AsType[*refusal](err); ok {
@@ -337,6 +342,7 @@ func (d *dataServer) queueFrame(kind wire.FrameType, tag uint32, head, body []by
 		d.releaseTag(tag)
 	}
 
+	d.endBundle()
 	n := wire.HeaderLen + len(head) + len(body)
 	if err := d.ensureBufferSpace(n); err != nil {
 		return err
@@ -359,9 +365,10 @@ func (d *dataServer) queueFrame(kind wire.FrameType, tag uint32, head, body []by
 // groupOffset is the position of a chunk group in its frame, after the header and the index.
 const groupOffset = wire.HeaderLen + 8
 
-// reserveGroup returns the place of the chunk group in the next frame, so that the group can be read without a copy.
+// reserveGroup returns the place of a chunk group of n bytes in the next frame, so that the group can be read without a copy.
 // Unless queueGroup follows, the next frame overwrites it.
-func (d *dataServer) reserveGroup() (*[content.GroupSize]byte, error) {
+func (d *dataServer) reserveGroup(q taggedRequest, n int) (*[content.GroupSize]byte, error) {
+	d.endBundleUnlessItTakes(q, n)
 	if err := d.ensureBufferSpace(groupOffset + content.GroupSize); err != nil {
 		return nil, err
 	}
@@ -376,20 +383,7 @@ func (d *dataServer) queueGroup(q taggedRequest, index int64, n int) {
 		d.releaseTag(q.tag)
 	}
 
-	length := n
-	if q.Compress && !d.server.NoCompression {
-		rate := compression.Rate(d.lineRate.Load()).LimitedTo(d.server.Limit.Rate())
-		length = d.compressor.Shrink(d.out[d.used+groupOffset:][:n], rate, d.workBegan)
-		d.workBegan = time.Now()
-	}
-	if length < n {
-		kind |= wire.FrameCompressed
-	}
-
-	b := wire.AppendHeader(d.out[:d.used], kind, q.tag, 8+length)
-	binary.BigEndian.PutUint64(d.out[len(b):], uint64(index))
-	d.used += groupOffset + length
-	d.saved += n - length
+	d.frameGroup(kind, q, index, n)
 
 	d.tally.countQueued(n)
 	if len(d.offerIDs) > 0 {
@@ -403,10 +397,10 @@ func (d *dataServer) queueGroup(q taggedRequest, index int64, n int) {
 // size, so that the line does not wait while many of them are made.
 func (d *dataServer) ensureBufferSpace(n int) error {
 	if d.out == nil {
-		d.out = serveBatches.Get().(*[serveBatch]byte)
+		d.out = serveBatches.Get().(*writeBuffer)
 	}
 
-	isFull := d.used+d.saved+n > serveBatch
+	isFull := d.used-d.bundled+d.saved+n > serveBatch
 	hasSavedMuch := d.saved > content.GroupSize/2
 	if isFull || (hasSavedMuch && d.server.Limit.Limits()) {
 		return d.flush()
@@ -420,6 +414,7 @@ const limitedGainMax = 4
 
 func (d *dataServer) flush() error {
 	clear(d.verdicts)
+	d.endBundle()
 	if d.used == 0 {
 		return nil
 	}

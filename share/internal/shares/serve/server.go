@@ -125,13 +125,14 @@ const (
 	BulkConnsMax   = 20
 	bulkConnsSure  = 4
 	bulkConnsInAll = 256
-	// serveBatch is the maximum size of one write: the frame of a chunk group, and small frames before it.
+	// serveBatch is the maximum size of one write: the frame of a chunk group or a bundle, and small frames before it.
 	serveBatch = wire.HeaderLen + wire.AnswerMax + 64<<10
 )
 
 // Handle registers the handlers of the protocols with the node.
 func (s *Server) Handle() {
-	s.Node.AdmitOutsiders(wire.MetaProtocol, wire.DataProtocol, wire.RecipeProtocol, wire.PassedOnProtocol, wire.CompressionProtocol, wire.ConfirmProtocol)
+	s.Node.AdmitOutsiders(wire.MetaProtocol, wire.DataProtocol, wire.RecipeProtocol, wire.PassedOnProtocol, wire.CompressionProtocol,
+		wire.BundleProtocol, wire.ConfirmProtocol)
 	s.handleRecipes()
 	s.handleThumbnails()
 	s.Node.Handle(wire.MetaProtocol, node.HandlerConfig{PerPeer: MetaStreamsMax, Busy: answerMetaBusy}, s.serveMeta)
@@ -145,6 +146,7 @@ func (s *Server) Handle() {
 	}
 	if !s.NoCompression {
 		s.Node.Handle(wire.CompressionProtocol, node.HandlerConfig{}, refuse)
+		s.Node.Handle(wire.BundleProtocol, node.HandlerConfig{}, refuse)
 	}
 }
 

@@ -16,7 +16,7 @@ const PieceMax = content.GroupSize
 
 const (
 	// Half of the processors may compress at the same time, but at least encodersMin and at most encodersMax. This
-	// limits the work that other peers can cause, and the memory: an encoder of levelStrong takes 6 MiB.
+	// limits the work that other peers can cause, and the memory: an encoder of levelStrong takes 6 MiB, and one of levelBest 35 MiB.
 	encodersMin, encodersMax = 2, 4
 	// encoderWaitMax is how long a piece waits for an encoder. After that it is sent uncompressed.
 	encoderWaitMax = 100 * time.Millisecond
@@ -26,7 +26,7 @@ const (
 // collector frees them when they are not. It is safe for concurrent use.
 type Encoders struct {
 	slots chan struct{} // one token for each encoder in use
-	idle  [levelStrong + 1]sync.Pool
+	idle  [levelBest + 1]sync.Pool
 }
 
 type encoder struct {
@@ -60,10 +60,7 @@ func (e *Encoders) compressInPlace(piece []byte, l level, lengthMax int) (length
 }
 
 func newEncoder(l level) *encoder {
-	speed := zstd.SpeedFastest
-	if l == levelStrong {
-		speed = zstd.SpeedBetterCompression
-	}
+	speed := map[level]zstd.EncoderLevel{levelFast: zstd.SpeedFastest, levelStrong: zstd.SpeedBetterCompression, levelBest: zstd.SpeedBestCompression}[l]
 	z, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(speed), zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(PieceMax),
 		zstd.WithSingleSegment(true),            // the frame then always states its size
 		zstd.WithEncoderCRC(false),              // the receiver verifies the piece against the content ID

@@ -7,10 +7,10 @@
 //     pieces do not count, so a slow sender does not look like a slow line. The receiver sends the resulting [Rate]
 //     with each request. The sender could not measure this rate, because its socket buffers accept the first
 //     megabytes at once, even on a slow line.
-//   - The [Sender] chooses a level for this rate. It stops compressing if its own work takes more than half of
-//     the time that the line would need for the uncompressed data.
+//   - The [Sender] chooses a level for this rate. It stops compressing if its own work takes longer than
+//     the line would need for the uncompressed data.
 //
-// Each piece is compressed alone, so that its size on the wire depends on no other piece. A [Decoder] restores it.
+// A piece is a chunk group, or the frames of several small files. Each is compressed alone, so that its size on the wire depends on no other piece. A [Decoder] restores it.
 //
 // Begin with Sender.Shrink.
 package compression

@@ -16,6 +16,9 @@ const (
 	RateAmple Rate = math.MaxUint32
 )
 
+// IsWorthCompressing reports whether a Sender may compress anything at this rate.
+func (r Rate) IsWorthCompressing() bool { return r < fastLevelBelow }
+
 // LimitedTo returns the rate that results from a user's limit in bytes per second; 0: no limit.
 func (r Rate) LimitedTo(limit int64) Rate {
 	if limit <= 0 || limit >= int64(fastLevelBelow) || (r != RateUnknown && int64(r) < limit) {

@@ -10,17 +10,20 @@ type level int
 
 const (
 	levelNone   level = iota
-	levelFast         // about 140 MB of text per second on one core
-	levelStrong       // a quarter of that speed, for a tenth fewer bytes
+	levelFast         // about 300 MB of text per second on one core
+	levelStrong       // two thirds of that speed, for a tenth fewer bytes
+	levelBest         // an eighth of that speed, for a seventh fewer bytes
 )
 
 const (
-	// fastLevelBelow and strongLevelBelow are the rates up to which each level can supply a connection with text.
-	fastLevelBelow   Rate = 32 << 20
-	strongLevelBelow Rate = 4 << 20
+	// These are the rates up to which each level is worth a try. The credits find out whether the processor keeps up.
+	fastLevelBelow   Rate = 128 << 20
+	strongLevelBelow Rate = 16 << 20
+	bestLevelBelow   Rate = 4 << 20
 
-	// workShare is the part of the line's time that a Sender may spend on reading and compressing.
-	workShare = 0.5
+	// strongShare is the part of the line's time that a Sender may spend on reading and on the stronger levels. The rest
+	// is a reserve, because an idle line costs more than these levels gain.
+	strongShare = 0.5
 	// A Sender uses a level only while it has credit for it. creditMax covers a short pause of the sender, and debtMax
 	// limits the effect of a long one.
 	creditMax = 4 * PieceMax
@@ -39,8 +42,8 @@ const (
 // Sender compresses the pieces for one connection. It is not safe for concurrent use.
 type Sender struct {
 	encoders *Encoders
-	// The credits are how much of workShare the Sender has not used, as the number of bytes that the line carries in that
-	// time. levelFast must only be faster than sending uncompressed data. levelStrong must keep the line busy.
+	// The credits are how much time the Sender has to spare, as the number of bytes that the line carries in that time.
+	// levelFast must only be faster than sending uncompressed data. The stronger levels must keep the line busy.
 	fastCredit, strongCredit float64
 	guessed                  int // see guessedMax
 }
@@ -71,6 +74,8 @@ func (s *Sender) chooseLevel(rate Rate) level {
 	switch {
 	case rate == RateUnknown: // a wrong guess costs milliseconds on a fast line, but seconds on a slow one
 		return levelFast
+	case rate < bestLevelBelow && s.strongCredit > PieceMax:
+		return levelBest
 	case rate < strongLevelBelow && s.strongCredit > 0:
 		return levelStrong
 	case rate < fastLevelBelow && s.fastCredit > 0:
@@ -81,12 +86,12 @@ func (s *Sender) chooseLevel(rate Rate) level {
 
 // recordPiece updates the credits after the work for a piece of this size, of which onWire bytes are sent.
 func (s *Sender) recordPiece(size, onWire int, work time.Duration, rate Rate) {
-	if rate == RateUnknown || rate >= fastLevelBelow {
+	if rate == RateUnknown || !rate.IsWorthCompressing() {
 		return
 	}
-	cost := work.Seconds() / workShare * float64(rate)
+	cost := work.Seconds() * float64(rate)
 	s.fastCredit = min(max(s.fastCredit+float64(size)-cost, -debtMax), creditMax)
-	s.strongCredit = min(max(s.strongCredit+float64(onWire)-cost, -debtMax), creditMax)
+	s.strongCredit = min(max(s.strongCredit+float64(onWire)-cost/strongShare, -debtMax), creditMax)
 }
 
 const (

@@ -28,7 +28,7 @@ func TestShrinkCompressesOnlyWhatIsWorthIt(t *testing.T) {
 		"text on a fast line":       {text, fastLevelBelow, false},
 		"text for a busy receiver":  {text, RateAmple, false},
 		"text under a limit":        {text, RateAmple.LimitedTo(1 << 20), true},
-		"text under a high limit":   {text, RateAmple.LimitedTo(100 << 20), false},
+		"text under a high limit":   {text, RateAmple.LimitedTo(200 << 20), false},
 		"a small file":              {text[:pieceMin], homeLine, true},
 		"a tiny file":               {text[:pieceMin-1], homeLine, false},
 		"an empty file":             {nil, homeLine, false},
@@ -97,7 +97,7 @@ type simulation struct {
 func (c simulation) run() (relativeTime float64, used map[level]int) {
 	const pieces, requestsAhead = 1000, 8
 	seconds := func(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
-	speeds := map[level]float64{levelNone: 3000e6, levelFast: 140e6, levelStrong: 36e6}
+	speeds := map[level]float64{levelNone: 3000e6, levelFast: 140e6, levelStrong: 36e6, levelBest: 10e6}
 	sender := NewSender(nil)
 	gauge := &Gauge{SameMachine: c.sameMachine}
 	rates := slices.Repeat([]Rate{gauge.Rate()}, requestsAhead)
@@ -128,12 +128,15 @@ func TestLevelFollowsTheBottleneck(t *testing.T) {
 		mostly  level
 	}{
 		"20 Mbit/s":                  {simulation{2.5e6, 1e9, 1, 4, false}, 0.26, levelStrong},
+		"20 Mbit/s, a fast sender":   {simulation{2.5e6, 1e9, 0.3, 4, false}, 0.26, levelBest},
 		"20 Mbit/s, a slow sender":   {simulation{2.5e6, 1e9, 5, 4, false}, 0.30, levelFast},
 		"20 Mbit/s through a tunnel": {simulation{2.5e6, 1e9, 1, 4, true}, 0.26, levelStrong},
 		"20 Mbit/s, a busy sender":   {simulation{2.5e6, 1e9, 15, 6, false}, 0.30, levelFast},
 		"20 Mbit/s, zeros":           {simulation{2.5e6, 1e9, 5, 5000, false}, 0.10, levelFast},
-		"100 Mbit/s":                 {simulation{12.5e6, 1e9, 1, 4, false}, 0.26, levelFast},
-		"1 Gbit/s":                   {simulation{125e6, 1e9, 1, 4, false}, 1.01, levelNone},
+		"100 Mbit/s":                 {simulation{12.5e6, 1e9, 1, 4, false}, 0.27, levelFast},
+		"100 Mbit/s, a fast sender":  {simulation{12.5e6, 1e9, 0.3, 4, false}, 0.26, levelStrong},
+		"300 Mbit/s":                 {simulation{37.5e6, 1e9, 1, 4, false}, 0.28, levelFast},
+		"1 Gbit/s":                   {simulation{125e6, 1e9, 1, 4, false}, 0.9, levelFast},
 		"1 Gbit/s, a slow sender":    {simulation{125e6, 1e9, 5, 4, false}, 1.15, levelNone},
 		"1 Gbit/s, a slow receiver":  {simulation{125e6, 20e6, 1, 4, false}, 1.01, levelNone},
 		"4 Gbit/s":                   {simulation{500e6, 1e9, 1, 4, false}, 1.11, levelNone},

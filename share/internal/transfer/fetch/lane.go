@@ -39,9 +39,9 @@ type lane struct {
 	in           patientReader
 	busy         atomic.Bool // the peer has answered that it is busy, so the next request is sent after a pause
 
-	gauge   *compression.Gauge  // shared by the lanes to one peer; nil: the peer must not compress
-	decoder compression.Decoder // only used by the reading goroutine
-	saved   atomic.Int64        // number of bytes that compression has saved
+	compress *compressTerms      // nil: the peer must not compress
+	decoder  compression.Decoder // only used by the reading goroutine
+	saved    atomic.Int64        // number of bytes that compression has saved
 
 	writing  sync.Mutex // held while writing frames
 	greeting []byte     // guarded by writing: a frame to send with the first request
@@ -70,10 +70,10 @@ type request struct {
 	isRecalled atomic.Bool // the peer was asked to end it, but the caller still waits
 }
 
-// newLane starts reading from s. gauge is nil if the peer must not compress, and confirm if it gets no
+// newLane starts reading from s. compress is nil if the peer must not compress, and confirm if it gets no
 // confirmations. The caller must close the lane.
-func newLane(s node.Stream, gauge *compression.Gauge, confirm *confirmTerms) *lane {
-	l := &lane{stream: s, gauge: gauge, done: make(chan struct{}), pending: map[uint32]*request{}, in: patientReader{stream: s, begun: time.Now()}}
+func newLane(s node.Stream, compress *compressTerms, confirm *confirmTerms) *lane {
+	l := &lane{stream: s, compress: compress, done: make(chan struct{}), pending: map[uint32]*request{}, in: patientReader{stream: s, begun: time.Now()}}
 	stopConfirming := func() {}
 	if confirm != nil {
 		stopConfirming = l.startConfirming(*confirm)
@@ -113,11 +113,7 @@ func (l *lane) readFrames() error {
 		if _, err := io.ReadFull(in, payload); err != nil {
 			return err
 		}
-		a, err := wire.DecodeDataAnswer(h.Kind, payload)
-		if err != nil {
-			return err
-		}
-		if err := l.deliverAndMeasure(h, a, began); err != nil {
+		if err := l.deliverAndMeasure(h, payload, began); err != nil {
 			return err
 		}
 		if l.isRetiredAndDrained() {
@@ -169,36 +165,6 @@ func (l *lane) waitingForDataSince() time.Time {
 		return l.in.begun.Add(time.Duration(began))
 	}
 	return time.Now()
-}
-
-// deliverAndMeasure expands a compressed frame and delivers it. For the gauge, it measures how long the frame took to
-// arrive after it began, and how long it took to process.
-func (l *lane) deliverAndMeasure(h wire.Header, a wire.DataAnswer, began time.Time) (err error) {
-	switch {
-	case l.gauge == nil && a.Compressed:
-		return fmt.Errorf("%w: compressed data was not requested", wire.ErrMalformed)
-	case l.gauge == nil || (len(a.Data) == 0 && !a.Compressed):
-		return l.deliverFrame(h.Tag, a)
-	}
-	arrived := time.Now()
-	if a.Compressed {
-		packed := len(a.Data)
-		a.Data, err = l.decoder.Expand(a.Data)
-		if err != nil {
-			return fmt.Errorf("%w: %w", wire.ErrMalformed, err)
-		}
-		l.saved.Add(int64(len(a.Data) - packed))
-	}
-	defer func() { l.gauge.Record(len(a.Data), wire.HeaderLen+h.Length, arrived.Sub(began), time.Since(arrived)) }()
-	return l.deliverFrame(h.Tag, a)
-}
-
-// allowCompression returns the request q for chunk groups with the permission to compress them, if l may give it.
-func (l *lane) allowCompression(q wire.DataRequest) wire.DataRequest {
-	if l.gauge != nil {
-		q.Compress, q.LineRate = true, uint32(l.gauge.Rate().LimitedTo(lowestRateLimit(l.stream)))
-	}
-	return q
 }
 
 // deliverFrame passes a frame to its request. It drops frames of cancelled requests. A frame without a request is

@@ -98,9 +98,9 @@ func (l *lane) startConfirming(terms confirmTerms) (stop func()) {
 // startLane starts reading from a new stream, with the features that the peer has announced. w may be nil.
 func (w *streamOpener) startLane(s node.Stream) *lane {
 	if w == nil || !w.node.Speaks(w.to, wire.ConfirmProtocol) {
-		return newLane(s, w.gaugeIfSupported(), nil)
+		return newLane(s, w.chooseCompressTerms(), nil)
 	}
-	return newLane(s, w.gaugeIfSupported(), w.confirm)
+	return newLane(s, w.chooseCompressTerms(), w.confirm)
 }
 
 // chooseConfirmTerms returns nil if the sources must not yield.

@@ -41,15 +41,6 @@ type streamOpener struct {
 	confirm *confirmTerms      // nil: the peer must not yield
 }
 
-// gaugeIfSupported returns the gauge for a new lane, or nil if the peer must not compress. Call it after a stream was
-// opened, because only then are the peer's protocols known. w may be nil.
-func (w *streamOpener) gaugeIfSupported() *compression.Gauge {
-	if w == nil || !w.node.Speaks(w.to, wire.CompressionProtocol) {
-		return nil
-	}
-	return w.gauge
-}
-
 // lockReopening waits until no other goroutine replaces a lost connection. It returns false if ctx ends first.
 // Otherwise the caller must call unlockReopening.
 func (w *streamOpener) lockReopening(ctx context.Context) (locked bool) {

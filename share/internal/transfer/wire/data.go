@@ -121,16 +121,22 @@ type DataRequest struct {
 	Compress bool
 	// LineRate is the speed of the connection, as a compression.Rate. It is only sent with Compress.
 	LineRate uint32
+	// Bundle allows the last chunk group to come in a FrameBundle. It is only sent with Compress, to peers that support BundleProtocol.
+	Bundle bool
 }
 
 // requestLen is the length of the payload of each request, in bytes.
-var requestLen = map[FrameType]int{FrameInfo: 32, FrameOutboard: 45, FrameSpan: 44, FrameSpan | FrameCompressed: 48, FrameCancel: 0}
+var requestLen = map[FrameType]int{FrameInfo: 32, FrameOutboard: 45, FrameSpan: 44, FrameCancel: 0,
+	FrameSpan | FrameCompressed: 48, FrameSpan | FrameCompressed | frameMayBundle: 48}
 
 // Append appends the complete frame for q with this tag.
 func (q DataRequest) Append(b []byte, tag uint32) []byte {
 	kind := q.Kind
 	if q.Compress {
 		kind |= FrameCompressed
+	}
+	if q.Compress && q.Bundle {
+		kind |= frameMayBundle
 	}
 	length := requestLen[kind]
 	if q.PassedOn {
@@ -194,10 +200,11 @@ func DecodeDataRequest(kind FrameType, p []byte) (DataRequest, error) {
 		return q, fmt.Errorf("%w: range of %d from %d", ErrMalformed, q.Count, first)
 	}
 	q.First = int64(first)
-	if kind == FrameSpan|FrameCompressed {
+	if kind&FrameCompressed != 0 {
 		q.LineRate = binary.BigEndian.Uint32(p[12:])
 		q.Kind = FrameSpan
 		q.Compress = true
+		q.Bundle = kind&frameMayBundle != 0
 	}
 	return q, nil
 }
