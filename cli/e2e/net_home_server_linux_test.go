@@ -28,6 +28,24 @@ func TestServerAtHomeServesRelatives(t *testing.T) {
 	}
 }
 
+// A laptop keeps the server's public address when it comes home, and the router turns its connection back.
+func TestServerAtHomeByItsPublicAddress(t *testing.T) {
+	t.Parallel()
+	inet := lab.NewNetwork(t).Internet()
+	const online = "P2PSHARE_BOOTSTRAP=44.101.0.1:4001"
+	home := inet.Home("ann", lab.Router{})
+	nas, ann := newShellUser(t, home.Host("nas")), newShellUser(t, home.Host("ann"), online)
+	bob := newShellUser(t, inet.Home("bob", lab.Router{}).Host("bob"), online)
+	inet.RunIn(home.Router, "nft", fmt.Sprintf(`table ip turn {
+		chain in { type nat hook prerouting priority -110; ip daddr 44.101.0.1 meta l4proto { tcp, udp } th dport 4001 dnat to %s; }
+		chain out { type nat hook postrouting priority 90; ip saddr %s/24 ct status dnat masquerade; }; }`, home.Address(10), home.Address(0)))
+	nas.Serve(t, "bootstrap", "--listen", "4001", "--relay", "0") // so only a direct connection brings the file
+
+	bob.Serve(t, "daemon")
+	bob.awaitScreen("echo 1 >album; p2pshare add album", "anywhere")
+	ann.expect(0, "p2pshare get album", "saved")
+}
+
 func TestServerRelaysOnAnIntranet(t *testing.T) {
 	t.Parallel()
 	nw := lab.NewNetwork(t)

@@ -16,7 +16,7 @@ import (
 //
 // A relay in this peer's home, on its intranet or in its VPN sees only a private address of this peer. Two direct ways are
 // plausible then. A peer from outside reaches the relay at the public address of the home, which is also that of this peer.
-// A peer from inside may simply be dialled.
+// A peer from inside may simply be dialled. The first way also holds if this peer dials the public address of its own home.
 
 // isViaNearRelay reports whether c leads through a relay that this peer reaches at an address that is not public.
 func isViaNearRelay(c network.Conn) bool {
@@ -27,7 +27,8 @@ func isViaNearRelay(c network.Conn) bool {
 // identify reports that address. A false report only misleads the peer that has sent it.
 func (s *observedAddrs) recordRelayIP(c network.Conn, reported ma.Multiaddr) {
 	ip, _ := netaddr.IPOf(reported)
-	if !isViaNearRelay(c) || !ip.Is4() || !netaddr.IsPublic(ip) {
+	isNear := isViaNearRelay(c) || s.isSeenFromInside(netaddr.RelayOf(c.RemoteMultiaddr()).ID)
+	if !isNear || !ip.Is4() || !netaddr.IsPublic(ip) {
 		return
 	}
 
@@ -36,6 +37,26 @@ func (s *observedAddrs) recordRelayIP(c network.Conn, reported ma.Multiaddr) {
 	maps.DeleteFunc(s.relayIPs, func(c network.Conn, _ netip.Addr) bool { return c.IsClosed() })
 	s.relayIPs[c] = ip
 	s.change.Ring()
+}
+
+// recordViewFromInside records whether the other end of the direct connection c sees this peer at a private address, although it was dialled
+// at a public one. The router of their common home has then turned the connection back.
+func (s *observedAddrs) recordViewFromInside(c network.Conn, reported ma.Multiaddr) {
+	if reported == nil || !netaddr.IsPrivate(reported) || !netaddr.Punchable(c.RemoteMultiaddr()) {
+		return
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.turnedBack, func(c network.Conn, _ bool) bool { return c.IsClosed() })
+	s.turnedBack[c] = true
+}
+
+func (s *observedAddrs) isSeenFromInside(relay peer.ID) bool {
+	conns := s.host.Network().ConnsToPeer(relay)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.ContainsFunc(conns, func(c network.Conn) bool { return s.turnedBack[c] })
 }
 
 // guessAddrs returns the addresses at which p reaches this peer if the relay is behind the same router, and that keeps ports.

@@ -35,12 +35,13 @@ type observedAddrs struct {
 	handlers   *serving.Handlers
 	transports *transports.Set
 
-	mu        sync.Mutex
-	reported  map[network.Conn]ma.Multiaddr // guarded by mu: the reported address for each open connection
-	relayIPs  map[network.Conn]netip.Addr   // guarded by mu: see recordRelayIP
-	answers   map[int]relayAnswer           // guarded by mu: the relays' answers for ma.P_TCP and ma.P_UDP
-	questions map[int]chan struct{}         // guarded by mu: for each transport about which relays are being asked, a channel that is closed when this has ended
-	change    chans.Bell                    // guarded by mu: wakes goroutines that wait for a newly reported address
+	mu         sync.Mutex
+	reported   map[network.Conn]ma.Multiaddr // guarded by mu: the reported address for each open connection
+	relayIPs   map[network.Conn]netip.Addr   // guarded by mu: see recordRelayIP
+	turnedBack map[network.Conn]bool         // guarded by mu: see recordViewFromInside
+	answers    map[int]relayAnswer           // guarded by mu: the relays' answers for ma.P_TCP and ma.P_UDP
+	questions  map[int]chan struct{}         // guarded by mu: for each transport about which relays are being asked, a channel that is closed when this has ended
+	change     chans.Bell                    // guarded by mu: wakes goroutines that wait for a newly reported address
 }
 
 // relayAnswer is the address at which a relay sees this peer's listening port.
@@ -68,6 +69,7 @@ func (s *observedAddrs) init(h host.Host, t *transports.Set, handlers *serving.H
 	s.log = log
 	s.reported = map[network.Conn]ma.Multiaddr{}
 	s.relayIPs = map[network.Conn]netip.Addr{}
+	s.turnedBack = map[network.Conn]bool{}
 	s.answers = map[int]relayAnswer{}
 	s.questions = map[int]chan struct{}{}
 }
@@ -89,6 +91,7 @@ func (s *observedAddrs) run(ctx context.Context, told event.Subscription) {
 		case e := <-told.Out():
 			if e, ok := e.(event.EvtPeerIdentificationCompleted); ok {
 				s.recordObservedAddr(e.Conn, e.ObservedAddr)
+				s.recordViewFromInside(e.Conn, e.ObservedAddr)
 				s.recordRelayIP(e.Conn, e.ObservedAddr)
 				if slices.Contains(e.Protocols, relayProtocol) && netaddr.Punchable(e.Conn.RemoteMultiaddr()) {
 					s.handlers.Spawn(s.askForMissingAddrs)
