@@ -66,7 +66,7 @@ type bootstrapperConfig struct {
 	// Entered is called when a bootstrap peer that is a known member of a DHT is connected again.
 	Entered func()
 	// KeepSlot is Node.keepSlot.
-	KeepSlot func(ctx context.Context, p peer.ID, markTried func())
+	KeepSlot func(ctx context.Context, p peer.ID, markTried func()) (wasFull bool)
 	// Changed is Node.NextChange.
 	Changed func() <-chan struct{}
 	Log     *slog.Logger
@@ -85,6 +85,8 @@ type bootstrapper struct {
 	resolved map[string]bool   // guarded by mu: see markResolved
 	failures map[string]error  // guarded by mu: see recordAttempt
 	changes  []BootstrapChange // guarded by mu: see checkID
+
+	resting restingDials
 
 	remembering sync.Mutex // held while BootstrapIDsFile is read and written
 }
@@ -238,6 +240,7 @@ func (b *bootstrapper) keepBootstrapPeerConnected(ctx context.Context, p peer.Ad
 // redialUntilKeyChanges dials p, and dials again whenever the connection is lost, until ctx ends. If a peer with
 // another ID answers at p's address, it returns that ID.
 func (b *bootstrapper) redialUntilKeyChanges(ctx context.Context, p peer.AddrInfo, markTried func()) (newID peer.ID) {
+	var rest time.Duration // see nextRest
 	var place context.Context
 	moved := func() <-chan struct{} { // on another network, a dial may succeed
 		place = b.UntilMove()
@@ -266,7 +269,7 @@ func (b *bootstrapper) redialUntilKeyChanges(ctx context.Context, p peer.AddrInf
 		}
 		b.Log.Info("connected to bootstrap peer", "peer", p.ID)
 		opened := time.Now()
-		b.useConnUntilLost(ctx, p.ID, markTried)
+		wasFull := b.useConnUntilLost(ctx, p.ID, markTried)
 		if ctx.Err() == nil && b.Host.Network().Connectedness(p.ID) != network.Connected {
 			b.Log.Info("lost bootstrap peer", "peer", p.ID)
 		}
@@ -274,13 +277,22 @@ func (b *bootstrapper) redialUntilKeyChanges(ctx context.Context, p peer.AddrInf
 			attempt.Pause = backoffFirst
 			attempt.Next = 2 * backoffFirst
 		}
+
+		if !wasFull {
+			rest = 0
+			continue
+		}
+		rest = nextRest(rest)
+		b.rest(ctx, p, rest)
+		attempt.Pause = 0
 	}
 	return ""
 }
 
 // useConnUntilLost holds a slot at the connected bootstrap peer p, and sends it this peer's records. It returns when the present
 // direct connections to p are closed or dead. Later connections do not count, because p may have restarted in between.
-func (b *bootstrapper) useConnUntilLost(ctx context.Context, p peer.ID, markTried func()) {
+// It reports whether p had no slot for this peer.
+func (b *bootstrapper) useConnUntilLost(ctx context.Context, p peer.ID, markTried func()) bool {
 	lost := make(chan struct{}, 1)
 	watch := &network.NotifyBundle{DisconnectedF: func(_ network.Network, c network.Conn) {
 		if c.RemotePeer() == p {
@@ -296,26 +308,28 @@ func (b *bootstrapper) useConnUntilLost(ctx context.Context, p peer.ID, markTrie
 		b.Entered() // the DHT itself calls Entered only for new members
 	}
 	var uses sync.WaitGroup
-	defer uses.Wait()
+	var wasFull bool
 	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	uses.Go(func() { b.KeepSlot(ctx, p, markTried) })
+	uses.Go(func() { wasFull = b.KeepSlot(ctx, p, markTried) })
 	uses.Go(func() { b.dht.Refill(ctx, p, b.Changed) })
 
-	for slices.ContainsFunc(b.Host.Network().ConnsToPeer(p), isInUse) {
+	for ctx.Err() == nil && slices.ContainsFunc(b.Host.Network().ConnsToPeer(p), isInUse) {
 		wait := checkEvery
 		if b.dht != nil && b.dht.CountConnected() == 0 {
 			wait = enterAgain
 		}
 		select {
 		case <-ctx.Done():
-			return
 		case <-lost:
 		case <-time.After(wait):
 			b.Checker.CloseSilent(ctx, p)
 			b.recheckDHTServerIfAlone(p)
 		}
 	}
+
+	cancel()
+	uses.Wait()
+	return wasFull
 }
 
 // recheckDHTServerIfAlone makes the DHTs ask p again whether it is a DHT server, because the first question or its
@@ -349,6 +363,7 @@ func (b *bootstrapper) waitDHT(ctx context.Context) (joined bool) {
 	if b.dht == nil {
 		return false
 	}
+	b.endRests(ctx)
 	if lifecycle.IsClosed(b.dht.Joined()) {
 		return true
 	}

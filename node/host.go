@@ -38,16 +38,18 @@ func (n *Node) newHost() (host.Host, error) {
 	if n.cfg.Host != nil {
 		return n.cfg.Host, nil
 	}
-	limits := limitsForRole(n.cfg.Role)
-	resources, err := limits.newResourceManager()
+	resources, err := n.limits.newResourceManager()
 	if err != nil {
 		return nil, err
+	}
+	if n.limits.plan > 0 {
+		resources = n.limits.plan.DivideAmongNetworks(resources, &n.refusals)
 	}
 	if n.InClosedNetwork() {
 		n.gate = membership.New(n.cfg.NetworkKey, n.streams)
 		resources = n.gate.GuardStreams(resources)
 	}
-	conns, err := connmgr.NewConnManager(limits.connsLow, limits.connsHigh, connmgr.WithGracePeriod(30*time.Second))
+	conns, err := connmgr.NewConnManager(n.limits.connsLow, n.limits.connsHigh, connmgr.WithGracePeriod(n.limits.connsGrace))
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +114,7 @@ func (n *Node) reachabilityOptions() []libp2p.Option {
 			libp2p.ForceReachabilityPublic(),
 			libp2p.EnableNATService(),
 			// By default only 30 peers a minute are tested. The others would ask again every two seconds, for ever.
-			libp2p.AutoNATServiceRateLimit(limitsForRole(RoleHelper).connsLow, 3, time.Minute),
+			libp2p.AutoNATServiceRateLimit(n.limits.connsInbound, 3, time.Minute),
 			libp2p.EnableAutoNATv2(),
 		}
 	}

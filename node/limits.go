@@ -10,6 +10,7 @@ import (
 	rcmgr "github.com/libp2p/go-libp2p/p2p/host/resource-manager"
 	"github.com/libp2p/go-libp2p/p2p/protocol/identify"
 	"github.com/libp2p/go-libp2p/x/rate"
+	"github.com/p2pshare/p2pshare/node/internal/capacity"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 	"github.com/p2pshare/p2pshare/node/internal/relay"
 	"github.com/p2pshare/p2pshare/node/internal/serving"
@@ -21,8 +22,9 @@ import (
 type resourceLimits struct {
 	// When there are connsHigh connections, the connection manager closes unused ones until connsLow remain.
 	// connsLow is enough for 200 friends, 96 connections of the public IPFS network, and the connections of a
-	// DHT.
+	// DHT. It does not count protected connections, such as those of devices with a place at this peer's relay.
 	connsLow, connsHigh int
+	connsGrace          time.Duration // a connection is not closed before this age
 	// connsInbound is the maximum number of inbound connections. Each of 200 friends who download at the same
 	// time needs two bulk connections, and for a moment two libp2p connections.
 	connsInbound int
@@ -34,14 +36,28 @@ type resourceLimits struct {
 	// each with new connections.
 	connsPerIPRate float64
 	memory         int64
-	relay          bool // this peer forwards data for other peers
+	plan           capacity.Plan // 0 unless this peer is a bootstrap peer
 }
 
 func limitsForRole(r Role) resourceLimits {
 	if r == RoleHelper {
-		return resourceLimits{connsLow: 2000, connsHigh: 3000, connsInbound: 4096, connsPerIP: 1024, connsPerIPRate: 50, memory: 2 << 30, relay: true}
+		return limitsForPlan(capacity.PlanForProcess())
 	}
-	return resourceLimits{connsLow: 400, connsHigh: 600, connsInbound: 1024, connsPerIP: 512, connsPerIPRate: 50, memory: 1 << 30}
+	return resourceLimits{connsLow: 400, connsHigh: 600, connsGrace: 30 * time.Second, connsInbound: 1024, connsPerIP: 512, connsPerIPRate: 50, memory: 1 << 30}
+}
+
+func limitsForPlan(p capacity.Plan) resourceLimits {
+	conns := int(p)
+	return resourceLimits{
+		plan:           p,
+		connsLow:       p.TrimTo(),
+		connsHigh:      p.TrimAt(),
+		connsGrace:     10 * time.Second, // enough for a search, and short so that many callers can take turns
+		connsInbound:   conns,
+		connsPerIP:     conns, // Plan.DivideAmongNetworks has the real limit
+		connsPerIPRate: 50,
+		memory:         1<<30 + 2*int64(conns)*streamMemory, // streams reserve far more than they use
+	}
 }
 
 const (
@@ -76,7 +92,7 @@ func (l resourceLimits) newResourceManager() (network.ResourceManager, error) {
 		// Connections during the handshake, and streams whose protocol is not known yet. An office of 50
 		// people may start the same scheduled script at the same second.
 		Transient: rcmgr.ResourceLimits{
-			Conns: 512, ConnsInbound: 384, ConnsOutbound: 256, FD: 512, Memory: 64 << 20,
+			Conns: 512, ConnsInbound: capacity.Handshakes, ConnsOutbound: 256, FD: 512, Memory: 64 << 20,
 			Streams: 2048, StreamsInbound: 1024, StreamsOutbound: 1024,
 		},
 		// A peer needs one or two libp2p connections. The others are bulk connections. A transfer that gets
@@ -96,8 +112,8 @@ func (l resourceLimits) newResourceManager() (network.ResourceManager, error) {
 		Service:  map[string]rcmgr.ResourceLimits{identify.ServiceName: greeting},
 		Protocol: map[protocol.ID]rcmgr.ResourceLimits{identify.ID: greeting, identify.IDPush: greeting},
 	}
-	if l.relay {
-		relay.RaiseLimits(&partial)
+	if l.plan > 0 {
+		relay.RaiseLimits(&partial, l.connsInbound)
 	}
 	limiter := rcmgr.NewFixedLimiter(partial.Build(defaults.AutoScale()))
 	perIP := []rcmgr.ConnLimitPerSubnet{{ConnCount: l.connsPerIP, PrefixLength: 32}}

@@ -47,6 +47,7 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/host/autorelay"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/node/internal/capacity"
 	"github.com/p2pshare/p2pshare/node/internal/home"
 	"github.com/p2pshare/p2pshare/node/internal/ipfs"
 	"github.com/p2pshare/p2pshare/node/internal/kademlia"
@@ -227,6 +228,8 @@ type Node struct {
 	checker    *liveness.Checker
 	streams    *serving.Handlers
 	punch      *punch.Puncher
+	limits     resourceLimits
+	refusals   capacity.Refusals // of a bootstrap peer
 	ports      portForwarder
 	bulk       *transports.Bulk
 	transports *transports.Set
@@ -263,6 +266,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 
 	n.SetAlias(cfg.Alias)
 	n.streams = serving.New(n.log)
+	n.limits = limitsForRole(cfg.Role)
 	n.ports.init(func() netip.Addr { return n.punch.IP4() })
 	n.outside.announced = cfg.Announce
 	n.ownAddrs.Machine = cfg.Machine

@@ -39,10 +39,11 @@ type RelayConfig struct {
 
 func (n *Node) startRelay() {
 	c := n.cfg.Relay
-	n.relay = relay.New(n.host, relay.Config{Rate: c.Rate, Daily: c.Daily, Circuit: c.Circuit, Blocked: c.isBlocked,
+	n.relay = relay.New(n.host, relay.Config{Slots: n.limits.plan.Places(), Refusals: &n.refusals,
+		Rate: c.Rate, Daily: c.Daily, Circuit: c.Circuit, Blocked: c.isBlocked,
 		Ours:   func(ctx context.Context, p peer.ID) bool { return awaitP2pshareProtocol(ctx, n.host, p) },
 		Tracer: libp2prelay.NewMetricsTracer(libp2prelay.WithRegisterer(n.cfg.metricsRegisterer()))})
-	n.Handle(relay.Protocol, HandlerConfig{PerPeer: relay.StreamsPerPeer, Total: relay.Streams}, n.relay.Serve)
+	n.Handle(relay.Protocol, HandlerConfig{PerPeer: relay.StreamsPerPeer, Total: n.limits.connsInbound}, n.relay.Serve)
 }
 
 func (c RelayConfig) isBlocked(p peer.ID, at netip.Addr) bool {

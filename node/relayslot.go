@@ -46,16 +46,22 @@ type relaySlots struct {
 // RelaysFull reports whether the last relay that this peer asked for a reservation was full.
 func (n *Node) RelaysFull() bool { return n.slots.refused.Load() }
 
-// keepSlot holds a slot at the connected bootstrap peer p until ctx ends. It calls markTried after the first attempt.
-func (n *Node) keepSlot(ctx context.Context, p peer.ID, markTried func()) {
+// keepSlot holds a slot at the connected bootstrap peer p until ctx ends. It calls markTried after the first attempt, and
+// reports whether p was too full to give one.
+func (n *Node) keepSlot(ctx context.Context, p peer.ID, markTried func()) (wasFull bool) {
 	defer markTried()
 	if !n.cfg.usesRelays() {
-		return
+		return false
 	}
 
 	var release func()
 	for attempt := range retry.Attempts(ctx, reserveAgain) {
 		slot, err := n.reserveSlot(ctx, p)
+		if err == nil || isFullRelay(err) { // other errors, such as the end of the connection, say nothing about its room
+			wasFull = err != nil
+			n.slots.refused.Store(wasFull)
+		}
+
 		if err != nil {
 			n.log.Debug("no slot at a bootstrap peer", "peer", p, "err", err)
 		} else {
@@ -68,15 +74,14 @@ func (n *Node) keepSlot(ctx context.Context, p peer.ID, markTried func()) {
 		}
 		markTried()
 	}
+	return wasFull
 }
 
 func (n *Node) reserveSlot(ctx context.Context, p peer.ID) (*client.Reservation, error) {
 	ctx, cancel := patience.WithTimeout(network.WithNoDial(ctx, "slot"), dialWait)
 	defer cancel()
 
-	slot, err := client.Reserve(ctx, resettingHost{n.host}, peer.AddrInfo{ID: p})
-	n.slots.recordAnswer(err)
-	return slot, err
+	return client.Reserve(ctx, resettingHost{n.host}, peer.AddrInfo{ID: p})
 }
 
 // resettingHost resets a stream when the context of NewStream ends. client.Reserve would wait a minute for a dead relay.
@@ -151,9 +156,11 @@ func (n *Node) HasNearBootstrapPeer() bool {
 }
 
 // recordAnswer records the result of a request for a slot.
-func (s *relaySlots) recordAnswer(err error) {
+func (s *relaySlots) recordAnswer(err error) { s.refused.Store(isFullRelay(err)) }
+
+func isFullRelay(err error) bool {
 	refusal, isRefused := errors.AsType[client.ReservationError](err)
-	s.refused.Store(isRefused && refusal.Status == pb.Status_RESERVATION_REFUSED)
+	return isRefused && refusal.Status == pb.Status_RESERVATION_REFUSED
 }
 
 // add changes the number of holders of the slot at p, and returns it. A server that is configured with two addresses has two.

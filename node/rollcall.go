@@ -81,6 +81,7 @@ func (n *Node) callBootstrapPeers(ctx context.Context) []peer.AddrInfo {
 	if n.dht == nil {
 		return nil
 	}
+	n.bootstrapper.endRests(ctx)
 	chans.Await(ctx, n.bootstrapper.tried) // a dial that is still running when ctx ends counts as failed
 	peers := n.bootstrapper.otherPeers()
 	present := make([]bool, len(peers))
@@ -146,12 +147,14 @@ func (n *Node) LANBlocked(since time.Time) bool {
 }
 
 // Disconnected is like RollCall, but sends nothing and does not wait. It leaves out the local network, and returns
-// bootstrap peers only if none of them is connected. dialling is true if a first attempt is still running.
+// bootstrap peers only if none of them is connected, or merely full. dialling is true if a first attempt is still running.
 func (n *Node) Disconnected() (a Absent, dialling bool) {
 	if n.dht == nil {
 		return n.absentByConfig(), false
 	}
-	if peers := n.bootstrapper.otherPeers(); !slices.ContainsFunc(peers, func(p peer.AddrInfo) bool { return n.canUseBootstrapPeer(p.ID) }) {
+	peers := n.bootstrapper.otherPeers()
+	isUsable := func(p peer.AddrInfo) bool { return n.canUseBootstrapPeer(p.ID) }
+	if !slices.ContainsFunc(peers, isUsable) && len(n.bootstrapper.resting.list()) == 0 {
 		n.setAbsentBootstrapPeers(&a, peers)
 		dialling = len(peers) > 0 && !lifecycle.IsClosed(n.bootstrapper.tried)
 	}

@@ -69,6 +69,11 @@ func (m collector) Collect(out chan<- prometheus.Metric) {
 	gauge("info", "What runs; always 1.", 1, "version", m.Version, "peer", m.Node.ID().String())
 	m.collectLibrary(count, gauge)
 	m.collectNetwork(gauge)
+	if p := m.Node.Places(); p != nil {
+		gauge("relay_places", "Devices for which this bootstrap peer has room.", float64(p.Total))
+		gauge("relay_places_taken", "Devices that can be reached through this bootstrap peer.", float64(p.Taken))
+		count("relay_refusals_total", "Requests for a place or a connection that found no room.", p.Refusals)
+	}
 	m.Groups.Measure(gauge)
 	if m.Findings != nil {
 		m.Findings.collect(gauge)

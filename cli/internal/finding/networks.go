@@ -159,9 +159,14 @@ var (
 	BehindProxy = declare(Kind{area: AreaNAT, subject: "reachability", key: "doctor.behind_nat", weight: api.Warn,
 		text:   "this device is behind a proxy: other devices connect through a relay, which is slower",
 		remedy: "raise the rate of the bootstrap peer with --relay"})
+	PlacesTaken = declare(Kind{area: AreaNAT, subject: "places", key: "doctor.places", weight: api.OK,
+		text: "{taken} of {total} places for devices are taken"})
+	PlacesRefused = declare(Kind{area: AreaNAT, subject: "places", key: "doctor.places_refused", weight: api.Warn,
+		text:   "this bootstrap peer has no room for some devices: {taken} of {total} places are taken, and it has refused {n} {n|one:request|other:requests} since its start",
+		remedy: "give it more memory or file descriptors, and restart it; see p2pshare help bootstrap"})
 	RelaysFull = declare(Kind{area: AreaNAT, subject: "relays", key: "doctor.relays_full", weight: api.Fail,
 		text:   "only devices on the local network can connect to this device: it is behind a NAT, and its relays are full",
-		remedy: "add another bootstrap peer with --bootstrap, or forward p2pshare's port (TCP and UDP) to this device"})
+		remedy: "give the bootstrap peer more memory, add another one with --bootstrap, or forward p2pshare's port (TCP and UDP) to this device"})
 )
 
 // The short forms for the line "reach", whose texts continue its sentence.

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"time"
@@ -88,6 +89,9 @@ func runDaemonUntilRestart(ctx context.Context, con *console.Console, s *config.
 	}
 	if ownsProcess {
 		defer service.ScheduleStartupMemoryRelease()()
+	}
+	if ownsProcess && need == connect.NeedHelper {
+		debug.SetMemoryLimit(node.GoMemoryOfBootstrapPeer())
 	}
 	err = connect.RunOwnPeer(ctx, con, s, own, func(ctx context.Context, use *connect.Session) error {
 		states := use.Own.Library.StateChanges(ctx)

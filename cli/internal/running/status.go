@@ -67,6 +67,9 @@ func printStatus(ctx context.Context, con *console.Console, use *connect.Session
 	if st.Running {
 		con.Printf("network  %s\n", describeConnections(st, con.IsBrief()))
 	}
+	if p := st.Places; p != nil {
+		con.Printf("places   %d of %d taken, %s refused\n", p.Taken, p.Total, human.Plural(int(p.Refusals), "request"))
+	}
 	if st.ClosedNetwork {
 		con.Printf("closed   only devices with the network key find this device\n")
 	}

@@ -72,7 +72,7 @@ func (r *Relay) admitCircuit(from, to peer.ID) pb.Status {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
-	case !r.slots.hasSlot(to, time.Now()):
+	case !r.slots.hasSlot(to):
 		return pb.Status_NO_RESERVATION
 	case r.circuits[to] >= circuitsMax || !r.makeRoomForCircuit(from):
 		return pb.Status_RESOURCE_LIMIT_EXCEEDED

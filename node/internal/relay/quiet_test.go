@@ -53,6 +53,7 @@ func newHost(t *testing.T) host.Host {
 func startRelay(t *testing.T) host.Host {
 	h := newHost(t)
 	r := New(h, Config{
+		Slots:   100,
 		Blocked: func(peer.ID, netip.Addr) bool { return false },
 		Ours:    func(context.Context, peer.ID) bool { return false },
 		Tracer:  libp2prelay.NewMetricsTracer(libp2prelay.WithRegisterer(prometheus.NewRegistry())),

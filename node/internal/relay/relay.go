@@ -29,6 +29,7 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/proto"
 	libp2prelay "github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/relay"
 	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/util"
+	"github.com/p2pshare/p2pshare/node/internal/capacity"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 	"github.com/p2pshare/p2pshare/node/limit"
 	"github.com/p2pshare/p2pshare/node/pace"
@@ -47,12 +48,18 @@ const (
 	// that has expired according to their own clocks. If it were valid for one hour, a peer whose clock is an
 	// hour fast would refuse it, and could not be reached.
 	slotTime = 100 * 365 * day
-	// Weights of peers for the connection manager, which closes the connections of peers with a low weight
-	// first: tagSlot for a reserved slot, and tagCircuit for an open circuit.
-	tagSlot, tagCircuit = 10, 2
+	// slotTag protects the connections of a peer with a slot from the connection manager.
+	slotTag = "relay-reservation"
+	// tagCircuit is the weight of a peer with an open circuit. The connection manager closes the connections of peers with a
+	// low weight first.
+	tagCircuit = 2
 )
 
 type Config struct {
+	// Slots is how many peers can be reached through this relay at the same time.
+	Slots int
+	// Refusals counts the requests that get no slot.
+	Refusals *capacity.Refusals
 	// Rate is how many bytes of content are forwarded per second in total. 0: circuits carry no content.
 	Rate int64
 	// Daily is how many bytes one network may send and receive within 24 hours. 0: no limit. A network is an
@@ -80,13 +87,14 @@ type Relay struct {
 	slots    slots                           // guarded by mu
 	circuits limit.Counter[peer.ID]          // guarded by mu: number of circuits of each peer
 	running  map[*circuit]context.CancelFunc // guarded by mu: see trackCircuit
-	carrying networkQuota                    // guarded by mu: counts the circuits that carry content
+	carrying capacity.Quota                  // guarded by mu: counts the circuits that carry content
 }
 
 // New returns a relay on h. The caller must pass each inbound stream of the protocol to Serve, and finally
 // call Close.
 func New(h host.Host, c Config) *Relay {
-	r := &Relay{host: h, config: c, days: dailyTraffic{most: c.Daily}, slots: newSlots(), running: map[*circuit]context.CancelFunc{}, carrying: newNetworkQuota(maxContentCircuits(c.Rate))}
+	r := &Relay{host: h, config: c, days: dailyTraffic{most: c.Daily}, slots: newSlots(c.Slots), running: map[*circuit]context.CancelFunc{},
+		carrying: capacity.NewQuota(maxContentCircuits(c.Rate), 1)}
 	r.pacer.SetRate(c.Rate)
 	r.watch = &network.NotifyBundle{DisconnectedF: r.onDisconnect}
 	h.Network().Notify(r.watch)
@@ -185,25 +193,22 @@ func (r *Relay) onDisconnect(_ network.Network, c network.Conn) {
 func (r *Relay) endReservation(p peer.ID) {
 	r.mu.Lock()
 	held := r.slots.freeSlot(p)
+	r.host.ConnManager().Unprotect(p, slotTag)
 	r.mu.Unlock()
 	if held {
 		r.config.Tracer.ReservationClosed(1)
 	}
 }
 
-const (
-	// StreamsPerPeer and Streams limit the streams to a relay, from one peer and in total. A peer needs one
-	// for each circuit, and some for reservations.
-	StreamsPerPeer = circuitsMax + circuitsEnding + 8
-	Streams        = 4096
-)
+// StreamsPerPeer limits the streams from one peer to a relay. A peer needs one for each circuit, and some for reservations.
+const StreamsPerPeer = circuitsMax + circuitsEnding + 8
 
-// RaiseLimits changes the limits of a resource manager so that a relay can work. libp2p's limits depend on the
-// machine's memory, and allow only a hundred circuits on a small one. The maps Service and Protocol of l must
-// not be nil.
-func RaiseLimits(l *rcmgr.PartialLimitConfig) {
-	const buffers = carryingMax*2*64<<10 + Streams*2*(messageMax+4<<10)
-	all := rcmgr.ResourceLimits{Streams: 2 * Streams, StreamsInbound: Streams, StreamsOutbound: Streams, Memory: buffers}
+// RaiseLimits changes the limits of a resource manager so that a relay can serve this many streams. libp2p's limits allow
+// only a hundred circuits on a small machine. The maps Service and Protocol of l must not be nil.
+func RaiseLimits(l *rcmgr.PartialLimitConfig, streams int) {
+	buffers := rcmgr.LimitVal64(carryingMax*2*64<<10 + int64(streams)*2*(messageMax+4<<10))
+	oneWay := rcmgr.LimitVal(streams)
+	all := rcmgr.ResourceLimits{Streams: 2 * oneWay, StreamsInbound: oneWay, StreamsOutbound: oneWay, Memory: buffers}
 	each := rcmgr.ResourceLimits{Streams: 2 * StreamsPerPeer, StreamsInbound: StreamsPerPeer, StreamsOutbound: StreamsPerPeer,
 		Memory: 2 * StreamsPerPeer * 64 << 10}
 	l.Service[ServiceName] = all

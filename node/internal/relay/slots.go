@@ -11,62 +11,60 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/proto"
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
+	"github.com/p2pshare/p2pshare/node/internal/capacity"
 )
 
-// slotsMax is how many peers can have a slot at the same time. Only these peers can be reached through this
-// relay.
-const slotsMax = 2048
-
+// slots has the peers that can be reached through this relay. A slot lasts until its peer disconnects.
 type slots struct {
-	quota networkQuota
-	held  map[peer.ID]slot
+	quota capacity.Quota
+	held  map[peer.ID]netip.Prefix // the network of each peer
 }
 
-type slot struct {
-	network netip.Prefix
-	until   time.Time
+func newSlots(count int) slots {
+	return slots{capacity.NewQuota(count, capacity.Most), map[peer.ID]netip.Prefix{}}
 }
 
-func newSlots() slots { return slots{newNetworkQuota(slotsMax), map[peer.ID]slot{}} }
-
-func (s *slots) takeSlot(p peer.ID, in netip.Prefix, now time.Time) (renewed, ok bool) {
-	if len(s.held) >= slotsMax/2 {
-		s.freeExpired(now)
-	}
+func (s *slots) takeSlot(p peer.ID, in netip.Prefix) (renewed, ok bool) {
 	renewed = s.freeSlot(p)
-	if renewed {
-		s.quota.reserveIgnoringLimit(in)
-	} else if !s.quota.reserveIfUnderLimit(in) {
+	if !renewed && !s.quota.Allows(in) {
 		return false, false
 	}
-	s.held[p] = slot{in, now.Add(slotTime)}
+
+	s.quota.Take(in)
+	s.held[p] = in
 	return renewed, true
 }
 
-func (s *slots) hasSlot(p peer.ID, now time.Time) bool { return now.Before(s.held[p].until) }
+func (s *slots) hasSlot(p peer.ID) bool {
+	_, ok := s.held[p]
+	return ok
+}
 
 func (s *slots) freeSlot(p peer.ID) (hadSlot bool) {
-	of, ok := s.held[p]
+	in, ok := s.held[p]
 	if ok {
 		delete(s.held, p)
-		s.quota.releaseForNetwork(of.network)
+		s.quota.Release(in)
 	}
 	return ok
 }
 
-func (s *slots) freeExpired(now time.Time) {
-	for p, of := range s.held {
-		if !now.Before(of.until) {
-			s.freeSlot(p)
-		}
-	}
+// CountSlots returns how many peers have a slot.
+func (r *Relay) CountSlots() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.slots.held)
 }
 
 func (r *Relay) answerReservationRequest(s network.Stream, from asker) pb.Status {
 	r.mu.Lock()
-	renewed, ok := r.slots.takeSlot(from.id, from.network, time.Now())
+	renewed, ok := r.slots.takeSlot(from.id, from.network)
+	if ok {
+		r.host.ConnManager().Protect(from.id, slotTag)
+	}
 	r.mu.Unlock()
 	if !ok {
+		r.config.Refusals.Add()
 		return pb.Status_RESERVATION_REFUSED
 	}
 	r.config.Tracer.ReservationAllowed(renewed)
@@ -74,7 +72,6 @@ func (r *Relay) answerReservationRequest(s network.Stream, from asker) pb.Status
 		r.endReservation(from.id)
 		return pb.Status_RESERVATION_REFUSED
 	}
-	r.host.ConnManager().TagPeer(from.id, "relay-reservation", tagSlot)
 	until := time.Now().Add(slotTime)
 	terms := r.computeCircuitLimits()
 	m := &pb.HopMessage{Reservation: r.signReservation(from.id, until), Limit: terms.limitMessage()}

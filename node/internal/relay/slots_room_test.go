@@ -15,33 +15,32 @@ var (
 	now    = time.Unix(1_700_000_000, 0)
 )
 
-// An office of hundreds has a slot for everybody, and can't take them all.
+// A campus behind one address has a slot for nearly everybody, and can't take them all.
 func TestSlotsAreForAll(t *testing.T) {
-	s := newSlots()
-	reached := 0
-	for i := range 2 * slotsMax {
-		if _, ok := s.takeSlot(peer.ID(fmt.Sprint("office", i)), office, now); ok {
-			reached++
-		}
+	const total = 6000
+	s := newSlots(total)
+	for i := range 2 * total {
+		s.takeSlot(peer.ID(fmt.Sprint("office", i)), office)
 	}
-	if reached != slotsMax/2 {
-		t.Errorf("one network got %d slots of %d, want half of them", reached, slotsMax)
+	if reached := len(s.held); reached < 5000 || reached == total {
+		t.Errorf("one network got %d slots of %d, want most of them", reached, total)
 	}
+
 	for i := range 100 {
 		network := netip.PrefixFrom(netip.AddrFrom4([4]byte{9, 9, byte(i), 0}), 24)
-		if _, ok := s.takeSlot(peer.ID(fmt.Sprint("home", i)), network, now); !ok {
+		if _, ok := s.takeSlot(peer.ID(fmt.Sprint("home", i)), network); !ok {
 			t.Fatalf("network %d finds no slot", i)
 		}
 	}
-	renewed, ok := s.takeSlot("office1", office, now.Add(slotTime/2))
-	if !renewed || !ok {
+	if renewed, ok := s.takeSlot("office1", office); !renewed || !ok {
 		t.Error("a slot was not renewed because others wait")
 	}
-	if later := now.Add(slotTime + time.Second); s.hasSlot("office2", later) || !s.hasSlot("office1", later) {
-		t.Error("a slot that was not renewed is kept, or one that was is not")
+
+	for i := range total / 2 {
+		s.freeSlot(peer.ID(fmt.Sprint("office", i)))
 	}
-	if _, ok := s.takeSlot("newcomer", office, now.Add(slotTime+time.Second)); !ok {
-		t.Error("slots that have expired are not free")
+	if _, ok := s.takeSlot("newcomer", office); !ok || s.hasSlot("office1") {
+		t.Error("the slots of peers that have left are not free")
 	}
 }
 

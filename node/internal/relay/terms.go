@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/pb"
-	"github.com/p2pshare/p2pshare/node/limit"
 )
 
 // circuitLimits are the limits of a circuit: the bytes in each direction, and the duration.
@@ -93,13 +92,14 @@ func (r *Relay) grantCircuitLimits(ctx context.Context, from, to asker) (t circu
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.carrying.reserveIfUnderLimit(from.network) {
+	if !r.carrying.Allows(from.network) {
 		return refuseContent(ErrBusy), func() {}
 	}
+	r.carrying.Take(from.network)
 	return t, func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.carrying.releaseForNetwork(from.network)
+		r.carrying.Release(from.network)
 	}
 }
 
@@ -174,36 +174,4 @@ func (d *dailyTraffic) forgetLeastUsedHalf() {
 	}
 	slices.Sort(had)
 	maps.DeleteFunc(d.used, func(_ netip.Prefix, u usedDay) bool { return u.bytes <= had[len(had)/2] })
-}
-
-// networkQuota divides a limited number of slots among networks. A slot is a reservation, or a circuit that carries
-// content. A network gets another slot only if it has fewer slots than are still free. So an office of a
-// thousand people behind one address gets many slots, but some always remain for other networks. Source:
-// Choudhury, Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", IEEE/ACM
-// Transactions on Networking, 1998.
-type networkQuota struct {
-	slots int
-	taken int
-	by    limit.Counter[netip.Prefix]
-}
-
-func newNetworkQuota(slots int) networkQuota { return networkQuota{slots: slots} }
-
-func (q *networkQuota) reserveIfUnderLimit(of netip.Prefix) bool {
-	if q.by[of] >= q.slots-q.taken {
-		return false
-	}
-	q.reserveIgnoringLimit(of)
-	return true
-}
-
-// reserveIgnoringLimit assigns a slot to a network, without checking the limit.
-func (q *networkQuota) reserveIgnoringLimit(of netip.Prefix) {
-	q.taken++
-	q.by.Add(of)
-}
-
-func (q *networkQuota) releaseForNetwork(of netip.Prefix) {
-	q.taken--
-	q.by.Leave(of)
 }

@@ -7,6 +7,7 @@ package health
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
@@ -59,6 +60,7 @@ func (p *Peer) Examine(ctx context.Context, most Effort, more ...Check) (finding
 		LocalCheck(p.findRefusingBootstrap),
 		LocalCheck(p.findBootstrapChanges),
 		LocalCheck(p.FindFullRelays),
+		LocalCheck(func() []api.Finding { return examinePlaces(p.Node.Places(), time.Now()) }),
 		LocalCheck(p.examineDisks),
 		LocalCheck(p.findDamage),
 		LocalCheck(p.findDamagedGroups),

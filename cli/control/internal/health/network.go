@@ -51,6 +51,23 @@ func (p *Peer) FindFullRelays() []api.Finding {
 	return examineRelays(p.Node.RelaysFull(), p.Node.Addrs())
 }
 
+// refusalNews is how long a refusal is a problem. A refused device asks again within that time, if it is still there.
+const refusalNews = time.Hour
+
+// examinePlaces reports how full a bootstrap peer is. places is nil for other peers.
+func examinePlaces(places *node.Places, now time.Time) []api.Finding {
+	if places == nil {
+		return nil
+	}
+
+	values := share.Values{"taken": places.Taken, "total": places.Total}
+	if now.Sub(places.LastRefusal) > refusalNews {
+		return []api.Finding{finding.PlacesTaken.Report(values)}
+	}
+	values["n"] = places.Refusals
+	return []api.Finding{finding.PlacesRefused.Report(values)}
+}
+
 const enterMax = 3 * time.Second
 
 // awaitDHTBriefly waits a short time for this peer to join the DHT, because it may have just started.

@@ -1,0 +1,30 @@
+package node
+
+import (
+	"time"
+
+	"github.com/p2pshare/p2pshare/node/internal/capacity"
+)
+
+// Places says how full a bootstrap peer is. It is for p2pshare itself, and may change.
+type Places struct {
+	Taken       int       `json:"taken"`                 // number of devices that can be reached through this relay
+	Total       int       `json:"total"`                 // for how many there are memory and file descriptors
+	Refusals    int64     `json:"refusals"`              // number of requests for a place or a connection that found no room since the start
+	LastRefusal time.Time `json:"last_refusal,omitzero"` // left out: there was none
+}
+
+// Places returns nil unless this peer is a relay. It is for p2pshare itself, and may change.
+func (n *Node) Places() *Places {
+	if n.relay == nil {
+		return nil
+	}
+
+	p := &Places{Taken: n.relay.CountSlots(), Total: n.limits.plan.Places()}
+	p.Refusals, p.LastRefusal = n.refusals.Read()
+	return p
+}
+
+// GoMemoryOfBootstrapPeer returns the limit in bytes that Go's garbage collector should have in a process with RoleHelper.
+// It is for p2pshare itself, and may change.
+func GoMemoryOfBootstrapPeer() int64 { return capacity.GoMemory(capacity.Memory()) }
