@@ -64,10 +64,15 @@ var rows = []struct {
 	{"swarm-apart-1", rowSwarmApart(equalFiles(1))},
 	{"swarm-apart-1000", rowSwarmApart(equalFiles(1000))},
 	{"thousand", rowThousand},
+	{"server", rowServer},
+	{"server-full", rowServerFull},
 	{"departed", rowDeparted},
 	{"many", rowMany},
 	{"many-tiny", rowManyTiny},
 	{"tiny", rowTiny},
+	{"text-20", rowText(20, 1.05)},
+	{"text-100", rowText(100, 1.2)},
+	{"text-300", rowText(300, 1.3)},
 	{"update-15000", rowUpdate(writeProject, false)},
 	{"update-15000-daemon", rowUpdate(writeProject, true)},
 	{"update-100000", rowUpdate(writeHundredThousand, false)},
@@ -140,7 +145,7 @@ func BenchmarkTransfer(b *testing.B) {
 
 // variants lists the rows that repeat another row or test under other conditions, only to measure the speed.
 var variants = []string{"million-files", "grown", "get-busy-disk", "get-sealed", "get-private", "four-limited", "crowd", "crowd-limited", "lossy-bbr", "many-tiny", "sync-tiny", "sync-million",
-	"update-15000-daemon", "update-100000", "update-100000-daemon"}
+	"text-100", "text-300", "update-15000-daemon", "update-100000", "update-100000-daemon"}
 
 // TestTransfer runs each row of BenchmarkTransfer once with small files, the variants only with TESTS=soak. It checks
 // the results but not the times.
@@ -277,6 +282,13 @@ func (x *trial) runRounds(run func(round int)) {
 		run(x.rounds)
 		again = x.full
 	}
+}
+
+// endOnlyRound ends a trial that takes too long for several rounds.
+func (x *trial) endOnlyRound() {
+	for x.more() {
+	}
+	x.rounds = 1
 }
 
 // values are the results of several rounds, in seconds if they are from a contest.

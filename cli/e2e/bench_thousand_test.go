@@ -75,9 +75,7 @@ func rowThousand(x *trial) {
 	for _, p := range crowd {
 		p.Cmd.Process.Kill()
 	}
-	for x.more() { // a single round
-	}
-	x.rounds = 1
+	x.endOnlyRound()
 }
 
 const crowdTaskVariable = "P2PSHARE_TEST_CROWD"

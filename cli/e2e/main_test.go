@@ -45,6 +45,8 @@ var roles = map[string]func() error{
 	"besieger":         openStreamsRole,
 	"liar":             liarRole,
 	"household":        runCrowdRole(runHousehold),
+	"real-devices":     runCrowdRole(runRealDevices),
+	"light-devices":    runCrowdRole(runLightDevices),
 	"depart":           runCrowdRole(announceAndDepart),
 	"await-names":      runCrowdRole(awaitNames),
 	"find-names":       runCrowdRole(findNames),
