@@ -263,7 +263,7 @@ func (c *Client) Pin(ctx context.Context, req groups.PinRequest, on func(api.Eve
 	pinned := false
 	done, err := api.Run[*groups.Pinned](ctx, c.Client, http.MethodPost, groups.PathPins, req, func(e api.Event) {
 		switch e.(type) {
-		case *groups.Copied, *groups.Repeating: // these come only when the pin exists
+		case *groups.Copied, *groups.RepeatBegun: // these come only when the pin exists
 			pinned = true
 		}
 		on(e)

@@ -348,6 +348,11 @@ func (l *live) pins(t *testing.T) {
 	if !slices.Contains(hits[0].Where, "group office") {
 		t.Errorf("found %+v, want the group's pin", hits)
 	}
+
+	album := filepath.Join(l.ann.dir, "album")
+	must(l.client.SharedDirs(ctx, []string{album}))(t)
+	must(l.client.Pin(ctx, groups.PinRequest{What: album, Path: album, Replace: true, Every: groups.EveryMin.Seconds()}, func(api.Event) {}))(t)
+	must(l.client.EndRepeat(ctx, groups.EndRepeatRequest{Path: album}))(t)
 	must(l.client.Unpin(ctx, groups.PinRequest{What: "album"}))(t)
 }
 

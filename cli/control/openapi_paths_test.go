@@ -141,7 +141,7 @@ var describedOperations = map[string]describedOperation{
 		params: operations("create", "join", "follow", "unfollow", "link", "invite", "leave", "remove", "grant", "revoke", "set", "recover", "backup", "restore"),
 		body:   groups.GroupRequest{}, answer: groups.GroupDone{}, lines: []any{groups.Drained{}, groups.GroupDone{}}},
 	"POST " + groups.PathPins: {id: "addPin", tag: "groups", about: "Have a group keep copies.",
-		body: groups.PinRequest{}, answer: groups.Pinned{}, lines: []any{api.Progress{}, api.Warning{}, groups.Sealed{}, groups.Repeating{}, groups.Copied{}, groups.Pinned{}}},
+		body: groups.PinRequest{}, answer: groups.Pinned{}, lines: []any{api.Progress{}, api.Warning{}, groups.Sealed{}, groups.RepeatBegun{}, groups.Copied{}, groups.Pinned{}}},
 	"DELETE " + groups.PathPins: {id: "removePin", tag: "groups", about: "Take a pin back.",
 		params: []object{needed(query("what", "string", "name, ID or link of what is pinned")), ofGroup, query("literal", "boolean", "true: what is a name, whatever it looks like")},
 		body:   groups.PinRequest{}, answer: groups.Unpinned{}, lines: []any{groups.Unpinned{}}},

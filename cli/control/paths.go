@@ -54,7 +54,7 @@ const (
 var eventKinds = []api.Event{
 	new(AddOutcome), new(Verified), new(Found), new(Staying), new(Emptied), new(FoldersChanged), new(Uploads), new(Crowds), new(Changed), new(StateChanged),
 	new(ReachQuestionsNow),
-	new(groups.Drained), new(groups.Copied), new(groups.Sealed), new(groups.Repeating),
+	new(groups.Drained), new(groups.Copied), new(groups.Sealed), new(groups.RepeatBegun),
 	new(links.ServingLink), new(offers.Offered), new(offers.Opened), new(offers.Reach), new(offers.WrongCode), new(offers.Taking), new(offers.Delivered), new(offers.Declined),
 	new(jobs.Retrying),
 }

@@ -24,7 +24,7 @@ const PathRepeatedPins = PathPins + "/repeated"
 // EveryMin is the shortest span of a repeated pin. It is for p2pshare itself, and may change.
 const EveryMin = repeating.SpanMin
 
-// Repeating describes a path that this device pins again in each span. As an event, it says that the repetition has begun.
+// Repeating describes a path that this device pins again in each span.
 type Repeating struct {
 	Group  string    `json:"group,omitempty"`  // local name of the group; left out: this device is no longer in it
 	Path   string    `json:"path"`             // absolute path on this machine
@@ -33,10 +33,16 @@ type Repeating struct {
 	SafeAt time.Time `json:"safe_at,omitzero"` // time at which a run last found its version on another device; left out: none has
 }
 
-// RepeatsEnded lists the pins that are no longer repeated. It is the answer of DELETE /pins/repeated.
-type RepeatsEnded struct {
+// RepeatBegun is the event that a repetition has begun.
+type RepeatBegun struct{ Repeating }
+
+// EndedRepeats lists the pins that are no longer repeated.
+type EndedRepeats struct {
 	Ended []Repeating `json:"ended"` // their names stay pinned
 }
+
+// RepeatsEnded is the answer of DELETE /pins/repeated.
+type RepeatsEnded struct{ EndedRepeats }
 
 // EndRepeatRequest is the body of DELETE /pins/repeated.
 type EndRepeatRequest struct {
@@ -44,7 +50,7 @@ type EndRepeatRequest struct {
 	Path  string `json:"path"`            // absolute path, which need not exist any more
 }
 
-func (*Repeating) Event() string    { return "repeating" }
+func (*RepeatBegun) Event() string  { return "repeating" }
 func (*RepeatsEnded) Event() string { return "repeats_ended" }
 
 func (s *Server) describeRepeat(j repeating.Job) Repeating {
@@ -104,7 +110,7 @@ func (s *Server) recordForRepeats(g coord.Known, req PinRequest, done *Pinned, o
 		return fmt.Errorf("pinned, but it will not be repeated: %w", err)
 	}
 	out.Begin(api.ContentTypeLines)
-	out.Send(&Repeating{Group: g.Name, Path: key.Path, Every: req.Every, Sealed: version.IsSealed})
+	out.Send(&RepeatBegun{Repeating{Group: g.Name, Path: key.Path, Every: req.Every, Sealed: version.IsSealed}})
 	return nil
 }
 
@@ -149,7 +155,7 @@ func (s *Server) endRepeat(_ *http.Request, req EndRepeatRequest) (api.Event, er
 		return nil, fault.Errorf(fault.NotFound, "this device does not repeat a pin of %s", share.Escape(req.Path)).
 			WithHint("p2pshare pins shows the paths that it repeats")
 	}
-	return &RepeatsEnded{ended}, err
+	return &RepeatsEnded{EndedRepeats{ended}}, err
 }
 
 func (s *Server) endRepeats(matches func(repeating.Job) bool) (ended []Repeating, _ error) {
@@ -164,7 +170,7 @@ func (s *Server) endRepeats(matches func(repeating.Job) bool) (ended []Repeating
 func (s *Server) endRepeatsOfGroup(id coord.GroupID, done *GroupDone) {
 	ended, _ := s.endRepeats(func(j repeating.Job) bool { return j.Group == id.String() })
 	if len(ended) > 0 {
-		done.Repeats = &RepeatsEnded{ended}
+		done.Repeats = &EndedRepeats{ended}
 	}
 }
 

@@ -99,7 +99,7 @@ type GroupDone struct {
 	CopiesSize int64        `json:"copies_here_bytes,omitempty"` // after leaving a group: bytes of its replicas that stay on this disk
 	HasEnded   bool         `json:"ended,omitempty"`             // after leaving a group: true if this peer was its last member, so the group has ended
 
-	Repeats *RepeatsEnded `json:"repeats,omitempty"` // after leaving or unfollowing a group: the pins that this peer no longer repeats
+	Repeats *EndedRepeats `json:"repeats,omitempty"` // after leaving or unfollowing a group: the pins that this peer no longer repeats
 }
 
 // Drained reports which replicas still have to be moved to other members before this peer can leave.

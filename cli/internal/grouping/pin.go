@@ -182,8 +182,8 @@ func printPinEvent(con *console.Console, e api.Event) {
 	switch e := e.(type) {
 	case *groups.Sealed:
 		printSealed(con, e)
-	case *groups.Repeating:
-		printRepeating(con, e)
+	case *groups.RepeatBegun:
+		printRepeating(con, &e.Repeating)
 	case *api.Warning:
 		con.PrintEventAsWarning(e, e.Message)
 	case *groups.Copied:
