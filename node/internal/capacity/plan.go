@@ -22,7 +22,7 @@ type Plan int
 func PlanFor(memory, descriptors int64) Plan {
 	byMemory := (GoMemory(memory) - baseMemory) / connMemory
 	byDescriptors := descriptors / 4 * 3 // the others are for files and outbound connections
-	return Plan(max(connsMin, min(byMemory, byDescriptors)))
+	return Plan(min(max(byMemory, connsMin), byDescriptors))
 }
 
 // GoMemory returns how much of a process's memory Go may manage. The rest is for sockets and the program's code.
@@ -38,4 +38,4 @@ func (p Plan) TrimAt() int { return p.Places() + p.spare()/2 }
 func (p Plan) TrimTo() int { return p.spare() / 4 }
 
 // spare returns the number of connections for devices without a place, which may still search and download.
-func (p Plan) spare() int { return max(int(p)/7, spareMin) }
+func (p Plan) spare() int { return min(max(int(p)/7, spareMin), int(p)/2) }

@@ -13,6 +13,7 @@ func TestPlacesFollowMemoryAndDescriptors(t *testing.T) {
 		"a machine sold with 512 MiB": {480 << 20, 65536, 2048, 2500},
 		"a machine sold with 2 GiB":   {1950 << 20, 65536, 10_000, 11_000},
 		"few descriptors":             {16 << 30, 4096, 2048, 3072},
+		"hardly any descriptors":      {16 << 30, 128, 40, 96},
 		"hardly any memory":           {1 << 20, 65536, 200, connsMin},
 	} {
 		p := PlanFor(test.memory, test.descriptors)

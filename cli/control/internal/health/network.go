@@ -51,8 +51,12 @@ func (p *Peer) FindFullRelays() []api.Finding {
 	return examineRelays(p.Node.RelaysFull(), p.Node.Addrs())
 }
 
-// refusalNews is how long a refusal is a problem. A refused device asks again within that time, if it is still there.
-const refusalNews = time.Hour
+// A refusal is a problem for refusalNews, and for refusalNewsWhileFull if a tenth of the places has not become free since. A refused
+// device asks again within that time.
+const (
+	refusalNews          = time.Minute
+	refusalNewsWhileFull = time.Hour
+)
 
 // examinePlaces reports how full a bootstrap peer is. places is nil for other peers.
 func examinePlaces(places *node.Places, now time.Time) []api.Finding {
@@ -61,7 +65,11 @@ func examinePlaces(places *node.Places, now time.Time) []api.Finding {
 	}
 
 	values := share.Values{"taken": places.Taken, "total": places.Total}
-	if now.Sub(places.LastRefusal) > refusalNews {
+	news := refusalNews
+	if places.Taken >= places.Total*9/10 {
+		news = refusalNewsWhileFull
+	}
+	if now.Sub(places.LastRefusal) > news {
 		return []api.Finding{finding.PlacesTaken.Report(values)}
 	}
 	values["n"] = places.Refusals
