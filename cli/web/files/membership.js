@@ -7,7 +7,7 @@ import { size, visible, who } from './text.js'
 
 /** @typedef {{ unsafe?: string, last_copies?: number, counted: boolean, leaves_no_admin?: boolean, ends_group?: boolean }} Plan the effects of a change */
 
-/** @typedef {{ copies_here?: number, copies_here_bytes?: number, ended?: boolean }} Leftovers the copies that stay on this disk after leaving */
+/** @typedef {{ copies_here?: number, copies_here_bytes?: number }} Leftovers the copies that stay on this disk after leaving */
 
 /** @typedef {{ contents: number, short: number }} Draining the copies that are not moved yet; no member can take the short ones */
 
@@ -38,7 +38,6 @@ export async function askToLeave(group, self) {
   }
   if (!left) return
 
-  if (!left.ended) await forget(group)
   tell(t.leftGroup(visible(group), left.copies_here ?? 0, size(left.copies_here_bytes ?? 0)))
 }
 
