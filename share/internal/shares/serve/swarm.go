@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"sync"
 	"time"
 
@@ -131,9 +132,15 @@ func (w *swarmServer) sendAdvice(ctx context.Context, batches <-chan []wire.Swar
 		changed := w.swarms.changed.Next()
 		advice, isWaiting := w.recordAndAdvise(reports)
 		w.tally.countFromHolders(countBytesFromOthers(reports))
+
+		// At the end of a share, the devices leave one by one. The others must keep those holders, because they now need them.
+		if slices.ContainsFunc(advice, isParting) && !w.mayStay() {
+			return errBlocked
+		}
 		if err := w.writeAdvice(advice); err != nil {
 			return err
 		}
+
 		var review <-chan time.Time
 		if isWaiting {
 			review = time.After(swarm.ReviewEvery)
@@ -152,6 +159,8 @@ func (w *swarmServer) sendAdvice(ctx context.Context, batches <-chan []wire.Swar
 		}
 	}
 }
+
+func isParting(m wire.SwarmMessage) bool { return m.Kind == wire.SwarmPart }
 
 func (w *swarmServer) recordAndAdvise(reports []wire.SwarmMessage) (advice []wire.SwarmMessage, isWaiting bool) {
 	sentBefore := w.sent
