@@ -82,10 +82,13 @@ func readFirstScreen(t *testing.T) (add, get example, sent string) {
 	}
 	all := slices.DeleteFunc(readPastedBlocks(t), func(e example) bool { return e.section != "Try it on one computer" })
 	sent = strings.Trim(regexp.MustCompile("`sent [^`]+`").FindString(string(text)), "`")
-	if len(all) != 2 || sent == "" {
-		t.Fatalf("the first screen has the commands %v and the line %q, want add, get and sent", all, sent)
+	run := regexp.MustCompile("(?s)\\| run \\| `([^`]+)`.*?prints this:\n\n```text\n(.*?)\n```").FindStringSubmatch(string(text))
+	if run == nil || len(all) != 1 || sent == "" {
+		t.Fatalf("the first screen has the commands %q and %v, and the line %q, want add, get and sent", run, all, sent)
 	}
-	return all[0], all[1], sent
+
+	add = example{place: "README.md, the command to run", section: all[0].section, command: run[1], output: strings.Split(run[2], "\n")}
+	return add, all[0], sent
 }
 
 func tryWithoutSecondDevice(t *testing.T, s *shell) {
