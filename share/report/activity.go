@@ -28,7 +28,7 @@ type Activity struct {
 	Mirror  string        `json:"mirror,omitempty"`  // host name of the web server that was the source; untrusted text: escape it before showing
 	Group   string        `json:"group,omitempty"`   // local name of the group whose directory is followed
 	Others  int           `json:"others,omitempty"`  // number of further sources of a download
-	Here    bool          `json:"here,omitempty"`    // true: the changes were made on this device, or the download was copied from it
+	Here    bool          `json:"here,omitempty"`    // true: the changes were made on this device; earlier releases also set it for a download that was copied from it
 
 	Items []ActivityItem `json:"items,omitempty"` // the first 20 files and directories
 	Count int            `json:"count"`           // number of all files and directories; a directory counts as one

@@ -16,6 +16,7 @@ import (
 type GetOptions = struct {
 	Dir          string
 	Target       string
+	Name         names.Name
 	Output       io.Writer
 	Force        bool
 	SeedFrom     []string

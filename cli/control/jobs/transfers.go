@@ -55,6 +55,8 @@ type GetRequest struct {
 	Strict   bool     `json:"strict,omitempty"`   // true: do not download content if only unknown publishers use the name for it
 	NoServe  bool     `json:"no_serve,omitempty"` // true: do not share the download with other peers, neither while it runs nor afterwards
 	Detached bool     `json:"detached,omitempty"` // true: answer immediately, and download in the background, even if the peer restarts
+	// for an ID: the name that the user has seen, and under which it is saved; an invalid one is ignored
+	Name string `json:"name,omitempty" older:"omit"`
 	// ignored
 	MayBeCode bool `json:"may_be_code,omitempty" older:"omit"`
 	// true: nobody waits for the download, so it leaves most of a busy line to others
@@ -328,6 +330,8 @@ func (s *Server) parseGetOptions(req GetRequest) (o share.GetOptions, err error)
 		Mirrors:      req.Mirrors,
 		AnyMirrors:   req.AnyMirrors,
 	}
+
+	o.Name, _ = share.ParseName(req.Name) // it comes from another device, so the user could not correct it
 
 	if req.From != "" {
 		o.From, err = s.cfg.Library.ParsePublisher(req.From)

@@ -23,11 +23,12 @@ let searchFor
 export function onSearch(f) { searchFor = f }
 
 // get starts a download in the background, and shows it. name is the name to show until the real one is
-// known. dir is the folder in which it is saved.
+// known. A bare ID is saved under it, because several shares may have the same bytes. dir is the folder in which it is saved.
 export async function get({ name = undefined, dir = here.folder, ...request }) {
   if (!here.folder) throw new Error(t.noFolderToSave)
   makeRoom()
-  const accepted = await post('transfers', { ...request, dir, detached: true, ...(!$('pass-on').checked && { no_serve: true }) })
+  const named = /^b3:[0-9a-f]+$/.test(request.what) && { name }
+  const accepted = await post('transfers', { ...request, ...named, dir, detached: true, ...(!$('pass-on').checked && { no_serve: true }) })
   called.set(accepted.id, name ?? linked(request.what))
   if (accepted.note) tell(t.unverifiedShortcut)
   go('send')

@@ -280,6 +280,11 @@ func (d *Download) findAndDownload(ctx context.Context) (got Got, err error) {
 	if err != nil {
 		return got, err
 	}
+	if seen := d.options.Name; seen != "" && d.what.Name == "" && seen != c.Name { // several shares have these bytes
+		c.Name = seen
+		c.Envelope = node.Envelope{}
+	}
+
 	_, isPlain := d.Kind.(PlainKind) // a followed directory reports the absence of its publisher in its state
 	isUnconfirmed := isPlain && d.request.IsUnconfirmed(c)
 	if isUnconfirmed && d.options.Force {

@@ -120,8 +120,7 @@ func DescribeDownload(o report.GetOptions, got report.Got, err error) report.Act
 		a.Items[0] = report.ActivityItem{Name: a.Items[0].Name, Kind: got.Kind, Target: got.Path} // another file may be at that path
 	}
 	remote := slices.DeleteFunc(slices.Clone(got.Sources), func(s report.SourceStat) bool { return s.Via == report.ViaLocal })
-	if len(remote) == 0 {
-		a.Here = err == nil && len(got.Sources) > 0
+	if len(remote) == 0 { // the bytes were on this disk, but may have come from another device a moment ago
 		return a
 	}
 	a.Peer = remote[0].Peer
