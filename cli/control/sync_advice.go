@@ -135,8 +135,20 @@ func DeviceTrouble(device share.SyncedDevice) string {
 	switch {
 	case device.Asks:
 		return device.Name + " asks, and needs an answer there"
+	case device.Failure != "":
+		return device.Name + " can't take changes" + explainSyncFailure(device.Failure)
 	case device.Waits:
 		return device.Name + " has changes that wait"
+	}
+	return ""
+}
+
+func explainSyncFailure(f report.SyncFailure) string {
+	switch f {
+	case report.SyncNoSpace:
+		return ", because its disk is full"
+	case report.SyncNoPermission:
+		return ", because it may not write to its folder"
 	}
 	return ""
 }
@@ -185,6 +197,10 @@ func (d *SyncedDir) examineDevice(device share.SyncedDevice, now time.Time, add 
 	switch {
 	case device.Asks:
 		add(finding.SyncDeviceAsks.Because(trouble), share.Values{"device": device.Name})
+	case device.Failure == report.SyncNoSpace:
+		add(finding.SyncDeviceFull.Because(trouble), share.Values{"device": device.Name})
+	case device.Failure != "":
+		add(finding.SyncDeviceFails.Because(trouble), share.Values{"device": device.Name})
 	case device.Waits:
 		add(finding.SyncDeviceWaits.Because(trouble), share.Values{"device": device.Name})
 	case isExpected && isOffline && absent > absentAfter:

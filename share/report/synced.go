@@ -134,6 +134,8 @@ type SyncedDevice struct {
 	Waits bool `json:"waits,omitempty"` // it is online, and has changes that it can't send yet
 	Asks  bool `json:"asks,omitempty"`  // it is online, and its user has to answer a question
 
+	Failure SyncFailure `json:"failure,omitempty"` // it is online, and says that it can't take a change for this reason
+
 	Lacks bool  `json:"lacks,omitempty"` // it is offline, and this device has changes beyond those that it has last confirmed
 	Links int64 `json:"links,omitempty"` // number of symbolic links in its folder that are not synced, as it has last said
 
@@ -147,4 +149,23 @@ type SyncedDevice struct {
 	Paused     bool `json:"paused,omitempty"`      // its user has paused the folder, so it does not count as online
 	Partial    bool `json:"partial,omitempty"`     // it keeps only the files that its user has chosen
 	MayExclude bool `json:"may_exclude,omitempty"` // it has rules of its own that leave files out, or its release does not say
+}
+
+// SyncFailure is why a device can't take a change of a synced folder. Its values are part of the protocol.
+type SyncFailure string
+
+// The values of SyncFailure.
+const (
+	SyncNoSpace      SyncFailure = "no_space"
+	SyncNoPermission SyncFailure = "no_permission"
+	SyncOtherFailure SyncFailure = "other"
+)
+
+// ParseSyncFailure reads the word of another device. It is for p2pshare itself, and may change.
+func ParseSyncFailure(word string) SyncFailure {
+	switch f := SyncFailure(word); f {
+	case "", SyncNoSpace, SyncNoPermission:
+		return f
+	}
+	return SyncOtherFailure
 }

@@ -81,6 +81,12 @@ var (
 	SyncDeviceAsks = declare(Kind{area: AreaSync, key: "doctor.sync_device_asks", weight: api.Warn,
 		text:   "{cause}",
 		remedy: askThereRemedy})
+	SyncDeviceFull = declare(Kind{area: AreaSync, key: "doctor.sync_device_full", weight: api.Warn,
+		text:   "{cause}",
+		remedy: "free some space there"})
+	SyncDeviceFails = declare(Kind{area: AreaSync, key: "doctor.sync_device_fails", weight: api.Warn,
+		text:   "{cause}",
+		remedy: askThereRemedy})
 	SyncDeviceWaits = declare(Kind{area: AreaSync, key: "doctor.sync_device_waits", weight: api.Warn,
 		text:   "{cause}",
 		remedy: askThereRemedy})

@@ -140,12 +140,17 @@ func (o *singleSync) describeContinuation() string {
 	return "p2pshare sync --exit " + o.con.FolderArgument(o.req.Dir) + " continues it"
 }
 
-// warnOfGapsIfQuiet prints gapLines on stderr if -q hides the result, because the exit code does not report them.
+// warnOfGapsIfQuiet prints gapLines and a missing confirmation on stderr if -q hides the result, because the exit code does not report them.
 func warnOfGapsIfQuiet(con *console.Console, d *control.SyncedDir) {
 	if !con.Quiet || con.JSON {
 		return
 	}
-	for _, line := range gapLines(d) {
+
+	lines := gapLines(d)
+	if d.Unconfirmed && judgeSettled(d) == nil {
+		lines = append(lines, "your newest changes are "+unconfirmedText)
+	}
+	for _, line := range lines {
 		con.PrintOnStderr("warning: %s: %s", con.TildePath(d.Dir), line)
 	}
 }

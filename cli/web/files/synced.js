@@ -56,13 +56,13 @@ export function showFolder(dir) {
 
 /**
  * needsAttention reports whether a folder has something for the user to do that its state does not show.
- * @param {{copies: number, kept?: number, lost?: number, devices: {waits?: boolean, asks?: boolean, problem?: string}[]}} dir
+ * @param {{copies: number, kept?: number, lost?: number, devices: {waits?: boolean, asks?: boolean, failure?: string, problem?: string}[]}} dir
  * @returns {boolean}
  */
 const needsAttention = dir => !!(dir.copies || dir.kept || dir.lost) || dir.devices.some(isInTrouble)
 
-/** @type {(device: {waits?: boolean, asks?: boolean, problem?: string, paused?: boolean}) => boolean} */
-const isInTrouble = device => !device.paused && !!(device.problem || device.waits || device.asks)
+/** @type {(device: {waits?: boolean, asks?: boolean, failure?: string, problem?: string, paused?: boolean}) => boolean} */
+const isInTrouble = device => !device.paused && !!(device.problem || device.waits || device.asks || device.failure)
 
 /** @type {(dir: any) => boolean} needsDetails reports whether the user's next step is among the details of a folder. */
 function needsDetails(dir) {
@@ -268,13 +268,14 @@ function makeDevice(device, path, folder) {
 
 const longAgo = 2 * 86400e3 // ms
 
-function describeDevice({ online, current, lacks, seen, problem, waits, asks, reading, paused, partial, pausedHere, obstacle_key: key }) {
+function describeDevice({ online, current, lacks, seen, problem, waits, asks, failure, reading, paused, partial, pausedHere, obstacle_key: key }) {
   const lastSeen = seen ? t.lastSeen(Date.now() - new Date(seen).getTime() > longAgo ? ago(seen) : clock(seen)) : ''
   if (pausedHere) return lastSeen // a paused folder does not know which devices are online
   if (paused) return [t.devicePaused, lacks && t.lacksChanges].filter(Boolean).join(' · ')
   if (problem) return t.deviceRefuses
   if (reading) return t.online + ' · ' + t.deviceReading
   if (asks) return t.online + ' · ' + t.deviceAsks
+  if (failure) return t.online + ' · ' + (failure === 'no_space' ? t.deviceIsFull : t.deviceFails)
   if (waits) return t.online + ' · ' + t.deviceWaits
   if (online) return t.online + ' · ' + (!current ? t.catchingUp : partial ? t.hasChosenPart : t.hasEverything)
   return [t.offline, lacks && t.lacksChanges, lastSeen, key && said({ key })].filter(Boolean).join(' · ')

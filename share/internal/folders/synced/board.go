@@ -36,6 +36,7 @@ type board struct {
 	lostAt    int64               // the time of the newest version that was given up
 	unasked   unaskedLoss
 	links     linkCount
+	failure   report.SyncFailure
 }
 
 // noteStart is called when the loop begins, with the tree that gets its notifications.
@@ -80,6 +81,7 @@ func (b *board) showBusy() {
 
 // outcome is the result of an update; see the fields of board and of report.Synced.
 type outcome struct {
+	failure                 report.SyncFailure // see loop.findFailure
 	state                   report.FollowState
 	reason                  error
 	missing, held           int64
@@ -98,6 +100,7 @@ func (b *board) showOutcome(o outcome) {
 	b.status.Problems = o.problems.First
 	b.status.ProblemCount = o.problems.Count
 	b.status.ScanEvery = int64(o.scanEvery / time.Second)
+	b.failure = o.failure
 	b.settled = o.settled
 	b.uncounted = false
 	b.working = o.working
@@ -186,6 +189,7 @@ type progress struct {
 	behind      bool // the disk may lack something that the index has
 	waits       bool // changes of the user can't be sent
 	asks        bool
+	failure     report.SyncFailure
 	partial     bool
 	early       bool // its index is; see early.go
 	files, away int64
@@ -196,6 +200,7 @@ type progress struct {
 func (b *board) measureProgress() progress {
 	now := progress{missing: b.status.Missing, behind: !b.settled || b.uncounted || b.status.Missing > 0,
 		waits: b.status.Held > 0, asks: b.status.State == report.FollowAsking}
+	now.failure = b.failure
 	now.links = b.links
 	now.early = b.store.record.Reading || b.store.record.EarlyStamp != index.Stamp{}
 	if b.store.state != nil {
@@ -227,7 +232,7 @@ func (b *board) announceChanges() { b.store.withLock(b.announceProgress) }
 func (b *board) tellProgress() messages.Summary {
 	behind := b.measureProgress().behind
 	b.announced.behind = b.announced.behind || behind
-	answer := messages.Summary{Behind: behind, Waits: b.announced.waits, Asks: b.announced.asks}
+	answer := messages.Summary{Behind: behind, Waits: b.announced.waits, Asks: b.announced.asks, Failure: string(b.announced.failure)}
 	if b.links.isKnown {
 		answer.Links = new(b.links.count)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/members"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/messages"
@@ -68,11 +69,11 @@ func (x *exchange) noteConfirmation(d *device, answer messages.Message, own inde
 	}
 }
 
-// confirmChanges records that a device has applied changes. If it leaves files out, they count only after checkSelectiveDevices.
-// If all devices do so, they count at once, because sole.go then names the files that nobody takes. The caller holds mu.
+// confirmChanges records that a device has applied changes. If it leaves files out, they count only after confirmSelections.
+// The caller holds mu.
 func (x *exchange) confirmChanges(d *device, stamps index.Known) {
 	x.addConfirmed(&d.confirmed.applied, stamps)
-	if d.keepsAll() || !x.hasDeviceThatKeepsAll() {
+	if d.keepsAll() {
 		x.addConfirmed(&d.confirmed.kept, stamps)
 	}
 }
@@ -91,7 +92,7 @@ func (x *exchange) addConfirmed(set *index.Known, stamps index.Known) {
 
 // keepsAll reports whether the device takes every file, as far as it can be asked.
 func (d *device) keepsAll() bool {
-	return !d.Partial && (!d.excludes || d.lacks(members.CanLeftOut))
+	return !d.Partial && (!d.Excludes || d.lacks(members.CanLeftOut))
 }
 
 // hasDeviceThatKeepsAll reports whether another device takes every file. The caller holds mu.
@@ -104,34 +105,57 @@ func (x *exchange) hasDeviceThatKeepsAll() bool {
 	return false
 }
 
-// checkSelectiveDevices asks the devices that leave files out which these are. The confirmation of such a device counts if it leaves
-// out no file that still needs one.
-func (x *exchange) checkSelectiveDevices(ctx context.Context) {
+// selection is what a device that leaves files out has last said.
+type selection struct {
+	applied index.Known // before the question, so that leftOut knows these changes
+	leftOut map[names.Path]bool
+}
+
+// takes reports whether the device has this version of a file.
+func (s selection) takes(p names.Path, stamp index.Stamp) bool {
+	return s.applied.Has(stamp) && !index.IsAtOrBelowAny(p, s.leftOut)
+}
+
+// askForSelections adds the answers of the online devices, as far as a confirmation or the count of sole files depends on them.
+// It returns how many have answered.
+func (x *exchange) askForSelections(ctx context.Context, selections map[peer.ID]selection) (answers int) {
 	for _, online := range x.listOnline() {
-		var d *device
 		var applied index.Known
+		var matters bool
 		x.store.withLock(func() {
-			d = x.devices[online.ID]
-			if d != nil && !d.confirmed.kept.Covers(d.confirmed.applied) {
+			if d := x.devices[online.ID]; d != nil && !d.keepsAll() {
 				applied = maps.Clone(d.confirmed.applied)
+				matters = !x.hasDeviceThatKeepsAll() || x.isUnconfirmed(applied)
 			}
 		})
-		if applied == nil || !x.needsConfirmationOf(applied) {
+		if !matters {
 			continue
 		}
 
-		leftOut, err := x.askWhatIsLeftOut(ctx, online.ID)
-		if err != nil {
-			continue // it is asked again after the next change
+		if leftOut, err := x.askWhatIsLeftOut(ctx, online.ID); err == nil { // otherwise it is asked again after the next change
+			selections[online.ID] = selection{applied, leftOut}
+			answers++
+		}
+	}
+	return answers
+}
+
+// confirmSelections lets the confirmation of a device count if it leaves out no file that still needs one.
+func (x *exchange) confirmSelections(selections map[peer.ID]selection) {
+	x.store.mu.Lock()
+	defer x.store.mu.Unlock()
+	for p, s := range selections {
+		d := x.devices[p]
+		if d == nil || x.store.state == nil {
+			continue
 		}
 
-		x.store.withLock(func() {
-			if x.store.state != nil && !x.hasUnconfirmedFile(leftOut) {
-				x.addConfirmed(&d.confirmed.kept, applied.Intersect(d.confirmed.applied))
-				x.wakeUp()
-				x.syncer.changed.Ring()
-			}
-		})
+		applied := s.applied.Intersect(d.confirmed.applied)
+		if !d.confirmed.kept.Covers(applied) && !x.hasUnconfirmedFile(s, selections) {
+			x.addConfirmed(&d.confirmed.kept, applied)
+			x.wakeUp()
+			x.syncer.changed.Ring()
+		}
 	}
 }
 
@@ -141,16 +165,29 @@ func (x *exchange) needsConfirmationOf(stamps index.Known) (needs bool) {
 	return needs
 }
 
-// hasUnconfirmedFile reports whether no other device has confirmed a file at or below these paths. The caller holds mu.
-func (x *exchange) hasUnconfirmedFile(paths map[names.Path]bool) bool {
-	for top := range paths {
-		for _, v := range x.store.state.AtAndBelow(top) {
-			if index.IsFile(v.ID) && !x.isKeptElsewhere(v.Stamp) {
+// hasUnconfirmedFile reports whether one device leaves out a file that still waits for another. A file that all leave out waits for
+// nobody, and is counted instead. The caller holds mu.
+func (x *exchange) hasUnconfirmedFile(one selection, selections map[peer.ID]selection) bool {
+	for top := range one.leftOut {
+		for p, v := range x.store.state.AtAndBelow(top) {
+			if index.IsFile(v.ID) && !x.isKeptElsewhere(v.Stamp) && x.waitsForDevice(p, v.Stamp, selections) {
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// waitsForDevice reports whether no device has taken a version of a file, although one may. The caller holds mu.
+func (x *exchange) waitsForDevice(p names.Path, stamp index.Stamp, selections map[peer.ID]selection) (waits bool) {
+	for id, d := range x.devices {
+		s := selections[id]
+		if s.takes(p, stamp) {
+			return false
+		}
+		waits = waits || d.keepsAll() || !index.IsAtOrBelowAny(p, s.leftOut)
+	}
+	return waits
 }
 
 // storeUnsavedContacts is called after each update, so that one write stores the answers of many devices.

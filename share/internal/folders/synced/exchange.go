@@ -13,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // exchange talks to the other devices of a folder, and collects their news for the loop. pull.go has the side that asks, and
@@ -51,7 +52,7 @@ type device struct {
 	answers  bool // it has answered the greeting of the open stream; its news may take long to arrive
 	behind   bool
 	waits    bool
-	excludes bool
+	failure  report.SyncFailure
 	asks     bool
 	paused   bool   // as its last greeting has said
 	reading  bool   // the same, or its last answer to a pull

@@ -220,8 +220,9 @@ func (x *exchange) deliverNews(d *device, c *messages.Conn, answer messages.Mess
 	d.waits = answer.Waits
 	d.asks = answer.Asks
 	d.expected = false
-	d.excludes = answer.Excludes || d.lacks(members.CanVerify)
-	if d.Partial != answer.Partial {
+	d.failure = report.ParseSyncFailure(answer.Failure)
+	if excludes := answer.Excludes || d.lacks(members.CanVerify); d.Partial != answer.Partial || d.Excludes != excludes {
+		d.Excludes = excludes
 		d.Partial = answer.Partial
 		x.saveDevices()
 	}

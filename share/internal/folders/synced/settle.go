@@ -12,7 +12,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/members"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/messages"
-	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -96,11 +95,14 @@ func (st *settlement) run(ctx context.Context) (s report.Synced, err error) {
 	}
 	st.askAllToApply(ctx, applied.known)
 	st.confirmReplies()
-	st.exchange.checkSelectiveDevices(ctx)
+	sole, isSoleKnown := st.exchange.checkSelectiveDevices(ctx, map[peer.ID]selection{})
 
 	s = st.describeSettled(held, applied)
 	s.Unconfirmed = st.exchange.needsConfirmationOf(applied.known)
-	st.addSoleFiles(ctx, &s)
+	if isSoleKnown { // otherwise a device has not answered, and s keeps the last count
+		s.OnlyHere = sole.onlyHere
+		s.OnlyHerePaths = sole.onlyHerePaths
+	}
 	st.addStandings(&s, applied.known)
 	st.awaitFarewell(ctx)
 	return s, ctx.Err()
@@ -315,16 +317,6 @@ func (st *settlement) confirmReplies() {
 		if d := st.exchange.devices[p]; d != nil && !r.behind {
 			st.exchange.confirmChanges(d, r.known)
 		}
-	}
-}
-
-// addSoleFiles asks the devices what they leave out. If one does not answer, s keeps the last count.
-func (st *settlement) addSoleFiles(ctx context.Context, s *report.Synced) {
-	count, known := st.exchange.countSoleFiles(ctx, map[peer.ID]map[names.Path]bool{})
-	if known {
-		st.exchange.storeSoleFiles(count.onlyHere)
-		s.OnlyHere = count.onlyHere
-		s.OnlyHerePaths = count.onlyHerePaths
 	}
 }
 

@@ -49,16 +49,12 @@ func (h *holdings) listLeftOut() (Files, error) {
 
 // keepCountingSoleFiles counts again after each change, until ctx ends.
 func (x *exchange) keepCountingSoleFiles(ctx context.Context) {
-	leftOut := map[peer.ID]map[names.Path]bool{} // the last answers, which stay while a device is offline
+	selections := map[peer.ID]selection{} // the last answers, which stay while a device is offline
 	for {
 		here := x.board.news.Next()
 		there := x.newsArrived.Next()
 		start := time.Now()
-		x.checkSelectiveDevices(ctx)
-		count, known := x.countSoleFiles(ctx, leftOut)
-		if known {
-			x.storeSoleFiles(count.onlyHere)
-		}
+		count, _ := x.checkSelectiveDevices(ctx, selections)
 		x.board.showNowhere(count.nowhere, count.nowhereSize)
 		chans.Await(ctx, time.After(min(max(recountMin, recountFactor*time.Since(start)), retryMax)))
 		select {
@@ -83,26 +79,36 @@ func (c *soleCount) addOnlyHere(p names.Path) {
 	c.onlyHerePaths = slices.Insert(c.onlyHerePaths, i, p)[:min(c.onlyHere, pathsShown)]
 }
 
-// countSoleFiles updates leftOut. The count is not known while a device has not answered since the start.
-func (x *exchange) countSoleFiles(ctx context.Context, leftOut map[peer.ID]map[names.Path]bool) (count soleCount, known bool) {
-	if x.needsNoCount() {
-		clear(leftOut)
-		return soleCount{}, true
+// checkSelectiveDevices updates selections, and then stores what follows from them: first the files that nobody takes, so that a
+// confirmation never hides them.
+func (x *exchange) checkSelectiveDevices(ctx context.Context, selections map[peer.ID]selection) (count soleCount, known bool) {
+	answers := x.askForSelections(ctx, selections)
+	count, known = x.countSoleFiles(selections, answers)
+	if known {
+		x.storeSoleFiles(count.onlyHere)
 	}
-	answers := 0
-	for _, d := range x.listOnline() {
-		if paths, err := x.askWhatIsLeftOut(ctx, d.ID); err == nil {
-			leftOut[d.ID] = paths
-			answers++
-		}
-	}
+	x.confirmSelections(selections)
+	return count, known
+}
+
+// countSoleFiles is given the number of devices that have just answered. The count is not known while a device has not answered since
+// the start.
+func (x *exchange) countSoleFiles(selections map[peer.ID]selection, answers int) (count soleCount, known bool) {
 	x.store.mu.Lock()
 	defer x.store.mu.Unlock()
-	maps.DeleteFunc(leftOut, func(p peer.ID, _ map[names.Path]bool) bool { return x.devices[p] == nil })
-	if len(leftOut) == 0 || len(leftOut) < len(x.devices) || x.store.state == nil {
+	maps.DeleteFunc(selections, func(p peer.ID, _ selection) bool { return x.devices[p] == nil || x.devices[p].keepsAll() })
+	if len(x.devices) == 0 || x.hasDeviceThatKeepsAll() { // the state says that there is no device
+		return soleCount{}, true
+	}
+	if len(selections) < len(x.devices) || x.store.state == nil {
 		return soleCount{}, false
 	}
-	count, orphans := findLeftOutByAll(x.store.state, slices.Collect(maps.Values(leftOut)))
+
+	var lists []map[names.Path]bool
+	for _, s := range selections {
+		lists = append(lists, s.leftOut)
+	}
+	count, orphans := findLeftOutByAll(x.store.state, lists)
 	if answers < len(x.devices) { // a device may have fetched them since its last answer
 		return soleCount{onlyHere: count.onlyHere}, true
 	}
@@ -110,13 +116,6 @@ func (x *exchange) countSoleFiles(ctx context.Context, leftOut map[peer.ID]map[n
 		x.holdings.noteOrphans(orphans)
 	}
 	return count, true
-}
-
-// needsNoCount reports whether some device keeps all files, or there is none, which the state says anyway.
-func (x *exchange) needsNoCount() bool {
-	x.store.mu.Lock()
-	defer x.store.mu.Unlock()
-	return len(x.devices) == 0 || x.hasDeviceThatKeepsAll()
 }
 
 func (x *exchange) askWhatIsLeftOut(ctx context.Context, device peer.ID) (map[names.Path]bool, error) {

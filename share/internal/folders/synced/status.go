@@ -11,6 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/problems"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/state"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -107,7 +108,24 @@ func (l *loop) reportUpdateResult(err error) {
 		o.state = report.FollowCurrent
 		o.reason = nil
 	}
+	o.failure = l.findFailure(o, err)
 	l.board.showOutcome(o)
+}
+
+// findFailure returns why this device can't take changes, for the other devices. err is that of the update. The caller holds mu.
+func (l *loop) findFailure(o outcome, err error) report.SyncFailure {
+	unapplied := l.updater.unapplied
+	switch {
+	case o.state == report.FollowUpdating && o.missing > 0: // a further attempt is no good news yet
+		return l.board.failure
+	case o.state != report.FollowWaiting || err == errNoAnswer:
+		return ""
+	case err != nil:
+		return problems.ClassifyError(disk.NoSpace(err))
+	case o.missing > 0 && unapplied.Count > 0:
+		return problems.ClassifyProblem(unapplied.First[0])
+	}
+	return ""
 }
 
 // explainMissing returns the reason why some changes are not on the disk yet. The caller holds mu.
@@ -194,11 +212,14 @@ func (f *folder) describeFolder() report.Synced {
 	isDialling := !f.syncer.Idle && !f.store.record.Paused
 	removed := !f.exchange.members.IncludesDevice(f.syncer.Node.ID())
 	for p, d := range f.exchange.devices {
-		shown := report.SyncedDevice{Peer: p, Name: f.exchange.nameDevice(p), Seen: d.Seen.Truncate(time.Second), Online: d.online, Paused: d.paused && !d.online, Partial: d.Partial, MayExclude: d.excludes}
+		shown := report.SyncedDevice{Peer: p, Name: f.exchange.nameDevice(p), Seen: d.Seen.Truncate(time.Second), Online: d.online, Paused: d.paused && !d.online, Partial: d.Partial, MayExclude: d.Excludes}
 		shown.Current = d.online && !d.behind && f.store.state != nil && d.known.Covers(f.store.state.Known)
 		shown.Waits = d.online && d.waits
 		shown.Asks = d.online && d.asks
 		shown.Reading = d.reading
+		if d.online {
+			shown.Failure = d.failure
+		}
 		if d.reading || (d.answers && f.store.record.Joining && !f.exchange.heard) { // its index is arriving, and this device has nothing to offer yet
 			shown.Online = true
 			shown.Current = true

@@ -97,6 +97,43 @@ func TestDeviceConfirmsNoFileThatItLeavesOut(t *testing.T) {
 	}
 }
 
+func TestFileWaitsForTheDeviceThatTakesIt(t *testing.T) {
+	t.Parallel()
+	all := startFolder(t, filler, "ann", "nas", "phone")
+	ann, nas, phone := all[0], all[1], all[2]
+	nas.exclude("*.mp3")
+	phone.exclude("*.raw")
+	ann.awaitStatus("their rules", func(s share.Synced) bool {
+		return s.Devices[0].Online && s.Devices[0].MayExclude && s.Devices[1].Online && s.Devices[1].MayExclude
+	})
+
+	ann.write(tree{"song.mp3": "for the phone", "first.raw": "for the NAS"})
+	ann.awaitStatus("a confirmation by each", func(s share.Synced) bool { return s.Files == 7 && s.IsUpToDate() })
+
+	nas.stop()
+	ann.write(tree{"second.raw": "for the NAS"})
+	ann.awaitStatus("the phone", func(s share.Synced) bool { return s.Files == 8 && s.Devices[1].Current })
+	if s := ann.settle(time.Time{}); !s.Unconfirmed {
+		t.Errorf("only ann has second.raw, and the folder is %+v", s)
+	}
+}
+
+func TestFileThatAllLeaveOutStaysCountedAfterARestart(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPair(t, filler)
+	bob.exclude("*.raw")
+	ann.awaitReconnection(true)
+	ann.write(tree{"wedding.raw": "only here"})
+	ann.awaitStatus("the count", func(s share.Synced) bool { return s.OnlyHere == 1 && !s.Unconfirmed })
+
+	bob.stop()
+	ann.restart()
+	ann.awaitCurrent(6, 0)
+	if s := ann.settle(time.Time{}); s.OnlyHere != 1 {
+		t.Errorf("only ann has wedding.raw, and the folder is %+v", s)
+	}
+}
+
 func TestConfirmationThatWasNeverStoredIsUnknown(t *testing.T) {
 	t.Parallel()
 	ann, bob := startPair(t, filler)

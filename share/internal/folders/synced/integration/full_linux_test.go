@@ -8,6 +8,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 func TestFreeNeedsNoRoom(t *testing.T) {
@@ -38,4 +39,23 @@ func TestFreeNeedsNoRoom(t *testing.T) {
 			t.Fatalf("%d files of %s were freed, want 20: %+v", r.Freed, dir, r)
 		}
 	}
+}
+
+func TestDeviceKnowsThatAnotherHasNoRoom(t *testing.T) {
+	t.Parallel()
+	small := sharetest.MountSmall(t, "16")
+	ann := newDevice(t, "ann", filler)
+	nas := &device{t: t, name: "nas", home: t.TempDir(), dir: filepath.Join(small, "notes")}
+	nas.start()
+	nas.join(ann, share.SyncOptions{})
+	awaitFiles(t, filler, ann, nas)
+
+	ann.write(tree{"film": string(sharetest.Bytes(20<<20, "film"))})
+	s := ann.awaitStatus("the cause", func(s share.Synced) bool { return s.Devices[0].Failure == report.SyncNoSpace })
+	if s.IsUpToDate() {
+		t.Errorf("the folder is up to date: %+v", s)
+	}
+
+	must(t, os.Remove(filepath.Join(ann.dir, "film")))
+	ann.awaitStatus("the end of the problem", func(s share.Synced) bool { return s.IsUpToDate() && s.Devices[0].Failure == "" })
 }

@@ -92,6 +92,7 @@ type Summary struct {
 	Behind   bool   `json:"behind,omitempty"`        // in its answer: the disk lacks changes that the index has
 	Waits    bool   `json:"waits,omitempty"`         // in its answer: changes of the user can't be sent yet
 	Asks     bool   `json:"asks,omitempty"`          // in its answer: changes wait for an answer of the user
+	Failure  string `json:"failure,omitempty"`       // in its answer: why the device can't take a change; see report.SyncFailure
 	Partial  bool   `json:"partial,omitempty"`       // in its answer: the device keeps only the files that its user has chosen
 	Excludes bool   `json:"excludes,omitempty"`      // in its answer: the device has rules of its own that leave files out
 	News     bool   `json:"news,omitempty"`          // in the message after that answer: something has changed; otherwise it is a heartbeat

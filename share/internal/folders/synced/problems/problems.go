@@ -116,3 +116,27 @@ func IsRunningDownload(p report.Problem) bool {
 	hasDownloadName := isOfSafari || slices.Contains(downloadExtensions, path.Ext(p.Path))
 	return hasDownloadName && HasCause(p, inuse.ErrInUse, inuse.ErrGrowing, report.ErrModified)
 }
+
+// ClassifyError returns what the other devices learn about an error that stops the whole folder.
+func ClassifyError(err error) report.SyncFailure {
+	switch {
+	case errors.Is(err, report.ErrNoSpace):
+		return report.SyncNoSpace
+	case errors.Is(err, fs.ErrPermission):
+		return report.SyncNoPermission
+	}
+	return report.SyncOtherFailure
+}
+
+// ClassifyProblem returns what the other devices learn about a change that can't be saved, or "" if that passes by itself.
+func ClassifyProblem(p report.Problem) report.SyncFailure {
+	switch {
+	case MayPassSoon(p):
+		return ""
+	case HasCause(p, ErrTooLarge):
+		return report.SyncNoSpace
+	case HasCause(p, fs.ErrPermission):
+		return report.SyncNoPermission
+	}
+	return report.SyncOtherFailure
+}

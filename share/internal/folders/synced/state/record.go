@@ -17,11 +17,12 @@ import (
 
 // Contact is what the data directory stores about another device.
 type Contact struct {
-	Addrs   []string  `json:"addrs,omitempty"`
-	Seen    time.Time `json:"seen,omitzero"`     // until when this device has had its news
-	Can     []string  `json:"can,omitempty"`     // see members.Abilities
-	Partial bool      `json:"partial,omitempty"` // see messages.Summary.Partial
-	Links   int64     `json:"links,omitempty"`   // see messages.Summary.Links
+	Addrs    []string  `json:"addrs,omitempty"`
+	Seen     time.Time `json:"seen,omitzero"`      // until when this device has had its news
+	Can      []string  `json:"can,omitempty"`      // see members.Abilities
+	Partial  bool      `json:"partial,omitempty"`  // see messages.Summary.Partial
+	Links    int64     `json:"links,omitempty"`    // see messages.Summary.Links
+	Excludes bool      `json:"excludes,omitempty"` // see messages.Summary.Excludes; also true if its release does not say
 
 	// Applied and Kept are the changes that the device has confirmed; see ../confirmed.go. Releases up to 0.5.0 store neither.
 	Applied *StampDifference `json:"applied,omitempty"`
