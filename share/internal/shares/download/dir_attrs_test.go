@@ -1,11 +1,13 @@
 package download_test
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
+	"sync"
 	"testing"
 	"time"
 
@@ -16,6 +18,39 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
 )
+
+// A part of a directory is saved in place, so its top folder exists before any file does.
+func TestFolderOfACancelledPartFollowsItsPublisher(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS == "windows" {
+		t.Skip("no modes")
+	}
+	ann, bob := startPerson(t), startPerson(t)
+	sharetest.MakeTree(t, ann.Folder, "set", 500)
+	ann.must(os.Chmod(ann.path("set"), 0o755))
+	ann.addAgain("set")
+
+	ctx, cancel := context.WithCancel(t.Context())
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		for ctx.Err() == nil {
+			if _, err := os.Lstat(bob.path("set")); err == nil {
+				cancel()
+			}
+		}
+	})
+	o := share.GetOptions{Include: []string{"*.txt"}, Dir: bob.Folder, Peers: ann.asPeers()}
+	if _, err := bob.Lib.Get(ctx, names.What{Name: "set"}, o); err != nil && !errors.Is(err, context.Canceled) {
+		t.Error(err)
+	}
+	cancel()
+	watching.Wait()
+
+	ann.must(os.Chmod(ann.path("set"), 0o700))
+	ann.addAgain("set")
+	bob.mustGet(ann, "set", o)
+	bob.mustHaveMode("set", 0o700)
+}
 
 // The index of a group names the content of a directory, but has no manifest. A source may have one.
 func TestModesOfADirectoryFoundByItsIDAlone(t *testing.T) {

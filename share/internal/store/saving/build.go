@@ -66,9 +66,15 @@ func (t *Tree) run(ctx context.Context) error {
 	if err := t.planLinks(); err != nil {
 		return err
 	}
-	if err := t.Review(ctx); err != nil {
+
+	reviewCtx := ctx
+	if isNew { // the review records the directory, which would otherwise count as the user's after an interruption
+		reviewCtx = context.WithoutCancel(ctx)
+	}
+	if err := t.Review(reviewCtx); err != nil {
 		return err
 	}
+
 	if err := t.prepareExistingEntries(ctx); err != nil {
 		return err
 	}
