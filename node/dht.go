@@ -57,6 +57,7 @@ func (n *Node) createDHTs(ctx context.Context) (err error) {
 		Values:        n.cfg.Values,
 		Entries:       entries,
 		IsEntry:       n.bootstrapper.isBootstrapPeer,
+		IsNeighbor:    n.isNeighbor,
 		Entered:       n.signalJoined,
 		IsSimulated:   n.cfg.Machine != nil,
 		Log:           n.log,
@@ -172,7 +173,8 @@ func (n *Node) Provide(ctx context.Context, key mh.Multihash, reach Reach) (sent
 	return n.dht.Provide(ctx, key, reach)
 }
 
-// WithoutServers returns a context in which Provide and PutValue leave out some servers of the DHT for private addresses.
+// WithoutServers returns a context in which Provide and PutValue leave out some servers of the DHT for private addresses. They
+// also leave out the neighbors, unless a bootstrap peer remains in it.
 //
 // It is for p2pshare itself, and may change.
 func WithoutServers(ctx context.Context, isRefused func(peer.ID) bool) context.Context {

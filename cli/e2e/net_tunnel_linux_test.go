@@ -77,20 +77,40 @@ func TestSharesStayOutOfALaterTunnel(t *testing.T) {
 			}
 			newShellUser(t, cat.Netns).typeLine(0, "p2pshare get home-plain && p2pshare get home-local && p2pshare get home-copy")
 
-			// The bootstrap peer stores the records of names, and its user can read them.
-			const listNames = `grep -rhaoP '"content":"\K[^"]+' "$P2PSHARE_HOME/dht" | base64 -d`
-			checkStored := func(awaited string) {
-				if stored := server.awaitScreen(listNames, awaited); strings.Contains(stored, "home-plain") || strings.Contains(stored, "home-local") {
-					t.Errorf("the bootstrap peer in the tunnel has these names:\n%s", stored)
-				}
-			}
-			checkStored("home-open")
+			checkStoredNames(t, server, "home-open")
 
 			// A withdrawal also has the name.
 			ann.typeLine(0, "p2pshare rm home-plain && p2pshare rm home-local && p2pshare rm home-open")
-			checkStored(`"withdrawn":true`)
+			checkStoredNames(t, server, `"withdrawn":true`)
 		})
 	}
+}
+
+// checkStoredNames waits for a text in the name records of a DHT server, and checks that they lack the shares of Ann's home.
+func checkStoredNames(t *testing.T, server shellUser, awaited string) {
+	t.Helper()
+	const listNames = `grep -rhaoP '"content":"\K[^"]+' "$P2PSHARE_HOME/dht" | base64 -d`
+	if stored := server.awaitScreen(listNames, awaited); strings.Contains(stored, "home-plain") || strings.Contains(stored, "home-local") {
+		t.Errorf("a DHT server has these names:\n%s", stored)
+	}
+}
+
+// A DHT server answers everybody, also in a tunnel that comes up later.
+func TestNoNeighborStoresTheNamesOfThisNetwork(t *testing.T) {
+	t.Parallel()
+	hosts := lab.NewNetwork(t).LAN(2)
+	ann, cat := newShellUser(t, hosts[0]), newShellUser(t, hosts[1])
+	ann.typeLine(0, "echo 1 >home-open; p2pshare add --exit home-open")
+	cat.Serve(t, "daemon")
+	ann.Serve(t, "daemon")
+	cat.typeLine(0, "p2pshare get --no-serve home-open") // neighbors form a DHT once they are connected
+	checkStoredNames(t, cat, "home-open")
+
+	ann.typeLine(0, "echo 2 >home-plain; echo 3 >home-local; p2pshare add home-plain && p2pshare add --lan-only home-local")
+	cat.typeLine(0, "p2pshare get --no-serve home-plain && p2pshare get --no-serve home-local")
+	ann.typeLine(0, "p2pshare rm home-plain && p2pshare rm home-local && p2pshare rm home-open")
+	checkStoredNames(t, cat, `"withdrawn":true`)
+	checkStoredNames(t, ann, `"withdrawn":true`)
 }
 
 func TestTunnelWithMulticastRevealsNoShare(t *testing.T) {

@@ -89,6 +89,8 @@ type Config struct {
 	Entries func() []peer.AddrInfo
 	// IsEntry reports whether a peer is a bootstrap peer.
 	IsEntry func(peer.ID) bool
+	// IsNeighbor reports whether a peer was heard by multicast. Only WithoutServers needs it.
+	IsNeighbor func(peer.ID) bool
 	// Entered is called when provider records should be announced again, because this peer has joined a DHT,
 	// or its routing table has grown.
 	Entered func()

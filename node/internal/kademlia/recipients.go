@@ -27,17 +27,32 @@ func (r *DHT) sendRecord(ctx context.Context, d *dht.IpfsDHT, reach Reach, o out
 	}
 
 	isRefused, isLimited := ctx.Value(refusalKey{}).(func(peer.ID) bool)
-	if !isLimited || d != r.Dual.LAN || !slices.ContainsFunc(d.RoutingTable().ListPeers(), isRefused) {
+	if !isLimited || d != r.Dual.LAN {
 		return r.sendUnlessRepeated(ctx, d, o)
 	}
 
-	// kad-dht would send the record to all of these servers. It would also keep it here, where each of them can ask for it.
+	isLeftOut := r.chooseLeftOut(isRefused)
+	if !slices.ContainsFunc(d.RoutingTable().ListPeers(), func(p peer.ID) bool { return !isLeftOut(p) }) {
+		return errNoRecipient
+	}
+
+	// kad-dht would also send the record to the refused servers, and keep it here, where each of them can ask for it.
 	closest, err := d.GetClosestPeers(ctx, o.key)
 	if err != nil {
 		return err
 	}
-	sendToServers(d, slices.DeleteFunc(closest, isRefused), o.sendTo)
+	sendToServers(d, slices.DeleteFunc(closest, isLeftOut), o.sendTo)
 	return ctx.Err() // like kad-dht, which does not report the failure of a server
+}
+
+// chooseLeftOut adds the neighbors to the refused servers. Multicast reaches them, and they would give a record to every caller, also
+// in a tunnel. They are needed only around a bootstrap peer, whose DHT also serves other subnets.
+func (r *DHT) chooseLeftOut(isRefused func(peer.ID) bool) (isLeftOut func(peer.ID) bool) {
+	isAllowedEntry := func(p peer.ID) bool { return r.IsEntry(p) && !isRefused(p) }
+	if r.Role == Server || slices.ContainsFunc(r.Dual.LAN.RoutingTable().ListPeers(), isAllowedEntry) {
+		return isRefused
+	}
+	return func(p peer.ID) bool { return r.IsNeighbor(p) || isRefused(p) }
 }
 
 // sendToConnectedEntries sends a record to the connected bootstrap peers among the servers of d that ctx allows.

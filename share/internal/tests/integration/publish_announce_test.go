@@ -137,10 +137,11 @@ func TestLANOnlyShareIsGotOnTheLAN(t *testing.T) {
 	sharetest.MustHold(t, filepath.Join(getter.Folder, "plan.txt"), data)
 }
 
-func TestNeighborsGetTheRecordsThatAnnounceLeavesToRun(t *testing.T) {
+func TestServerElsewhereGetsTheRecordsThatAnnounceLeavesToRun(t *testing.T) {
 	peertest.SimulateLAN(t, func(t *testing.T) {
 		ann, _ := librarytest.Start(t, node.Config{LANPort: 4242})
-		bob, _ := librarytest.Start(t, node.Config{LANPort: 4242})
+		librarytest.Start(t, node.Config{LANPort: 4242}) // her neighbor
+		bob, _ := librarytest.Start(t, node.Config{})    // no multicast reaches him
 		if err := bob.Connect(t.Context(), ann.AddrInfo()); err != nil {
 			t.Fatal(err)
 		}
