@@ -404,5 +404,5 @@ const correctRead = "\tif err := n.Fence(ctx); err != nil {\n"
 // faultyReads lists common mistakes in this place.
 var faultyReads = []struct{ name, text string }{
 	{"reads the leader's memory", "\treturn nil\n"},
-	{"only verifies that it leads", "\treturn wrapLostLeadership(awaitFuture(ctx, n.Raft.VerifyLeader()))\n"},
+	{"only verifies that it leads", "\treturn wrapLostLeadership(n.awaitFuture(ctx, n.Raft.VerifyLeader()))\n"},
 }
