@@ -21,6 +21,8 @@ type AddOptions struct {
 	// Exclude has patterns of entries to leave out, in the format of .p2pignore files. A .p2pignore file
 	// can't include these entries again. An absolute path in the directory means that entry.
 	Exclude []string
+	// OuterRules also applies the .p2pignore files above the directory. With Watch, their later rules count too.
+	OuterRules bool
 	// Scope limits who may download the share. The zero value allows everybody.
 	Scope Scope
 	// Term says what ends the share. With the zero value it lasts until Remove.

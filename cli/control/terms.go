@@ -34,6 +34,8 @@ type AddTerms struct {
 	RefuseTakenName bool `json:"refuse_taken_name,omitempty" older:"omit"`
 	// absolute path of an earlier share; the new one ends when that would, and stays in the same closed network
 	Continues string `json:"continues,omitempty"`
+	// true: the .p2pignore files above a directory apply to it, also with the rules that they get later
+	OuterRules bool `json:"outer_rules,omitempty"`
 }
 
 // The values of AddTerms.IfRestricted, and the kind of the refusal.
@@ -95,6 +97,7 @@ func (s *Server) checkTerms(t AddTerms, paths ...string) (checkedTerms, error) {
 // applyTerms completes the options with which a path is added. It also describes the restrictions that it has kept.
 func (s *Server) applyTerms(t checkedTerms, path string, o share.AddOptions) (_ share.AddOptions, kept string, _ error) {
 	o.Term = t.term()
+	o.OuterRules = t.OuterRules
 	earlier, continues := s.cfg.Library.FindShareAt(t.Continues)
 	if continues {
 		o.Term = earlier.Term

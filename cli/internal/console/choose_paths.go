@@ -16,24 +16,32 @@ import (
 // pathsNamed is how many paths a message names for each reason.
 const pathsNamed = 5
 
-// ChoosePaths returns the absolute paths that a command passes on, each with its patterns. It sets the WorkDir and Kept of named.
-func (c *Console) ChoosePaths(ctx context.Context, named share.NamedPaths) (kept map[string][]string, err error) {
-	kept = listWithoutPatterns(named.Paths)
+// ChosenPaths is what a command passes on.
+type ChosenPaths struct {
+	Kept       map[string][]string // the absolute paths, each with its patterns
+	ObeysRules bool                // the user was asked, and has left the doubtful paths out
+}
+
+// ChoosePaths asks about doubtful paths. It sets the WorkDir and Kept of named.
+func (c *Console) ChoosePaths(ctx context.Context, named share.NamedPaths) (chosen ChosenPaths, err error) {
+	kept := listWithoutPatterns(named.Paths)
 	if len(named.Excludes) > 0 && len(named.Paths) > 0 {
 		kept, err = c.ReadExcludeFlags(ctx, named.Excludes, named.Paths)
 		if err != nil {
-			return nil, err
+			return chosen, err
 		}
 		if len(kept) == 0 {
-			return nil, fault.Errorf(fault.Usage, "--exclude leaves out every PATH")
+			return chosen, fault.Errorf(fault.Usage, "--exclude leaves out every PATH")
 		}
 	}
 
 	doubts, err := c.findDoubts(ctx, named, kept)
 	if err != nil {
-		return nil, err
+		return chosen, err
 	}
-	return kept, c.settleDoubts(ctx, kept, doubts, nil)
+
+	hasLeftOut, err := c.settleDoubts(ctx, kept, doubts, nil)
+	return ChosenPaths{Kept: kept, ObeysRules: hasLeftOut}, err
 }
 
 // ChooseWholePaths is ChoosePaths for a command that takes no patterns. A folder that would include a doubtful path shares its fate.
@@ -47,7 +55,8 @@ func (c *Console) ChooseWholePaths(ctx context.Context, named share.NamedPaths) 
 	for _, d := range doubts.Paths {
 		delete(doubts.Patterns, d.Path)
 	}
-	return kept, c.settleDoubts(ctx, kept, doubts, slices.Sorted(maps.Keys(doubts.Patterns)))
+	_, err = c.settleDoubts(ctx, kept, doubts, slices.Sorted(maps.Keys(doubts.Patterns)))
+	return kept, err
 }
 
 // WarnOfDoubts is ChooseWholePaths for a command that can't ask. It reports whether it has printed a warning.
@@ -77,14 +86,14 @@ func listWithoutPatterns(paths []string) map[string][]string {
 }
 
 // settleDoubts takes the doubtful paths and the folders out of kept, unless the user wants them. A script only gets a warning.
-func (c *Console) settleDoubts(ctx context.Context, kept map[string][]string, doubts share.Doubts, folders []string) error {
+func (c *Console) settleDoubts(ctx context.Context, kept map[string][]string, doubts share.Doubts, folders []string) (hasLeftOut bool, _ error) {
 	findings := describeDoubts(doubts)
 	if len(findings) == 0 {
-		return nil
+		return false, nil
 	}
 	if !c.IsInteractive() {
 		c.warnScript(findings)
-		return nil
+		return false, nil
 	}
 
 	if len(doubts.Wildcards) > 0 {
@@ -102,15 +111,15 @@ func (c *Console) settleDoubts(ctx context.Context, kept map[string][]string, do
 	}
 	agrees, _ := c.AskForConsent(ctx, question)
 	if agrees || ctx.Err() != nil {
-		return ctx.Err()
+		return false, ctx.Err()
 	}
 
 	leaveOut(kept, doubts, folders)
 	if len(kept) == 0 {
-		return fault.Errorf(fault.Refused, "every path is left out, so nothing was changed").WithHint("to pass one on, name it alone")
+		return false, fault.Errorf(fault.Refused, "every path is left out, so nothing was changed").WithHint("to pass one on, name it alone")
 	}
 	c.PrintNote("left out %s", describeLeftOut(doubts, count))
-	return nil
+	return true, nil
 }
 
 func (c *Console) warnScript(findings []string) {
@@ -141,7 +150,7 @@ func describeLeftOut(doubts share.Doubts, count int) string {
 		parts = append(parts, "all that matches "+formatWildcards(doubts))
 	}
 	if len(doubts.Watched) > 0 {
-		parts = append(parts, "the later files that today's rules cover")
+		parts = append(parts, "the later files that the rules cover")
 	}
 	return strings.Join(parts, ", and ")
 }

@@ -51,10 +51,10 @@ func chooseByEnter(t testing.TB, typed, excludes []string) (kept []string, scree
 		return []string{"refused"}, out.String()
 	}
 
-	for _, path := range slices.Sorted(maps.Keys(chosen)) {
+	for _, path := range slices.Sorted(maps.Keys(chosen.Kept)) {
 		entry := filepath.ToSlash(RelativePath(path))
-		if IsDir(path) && len(chosen[path]) > 0 {
-			entry += fmt.Sprint(chosen[path])
+		if IsDir(path) && len(chosen.Kept[path]) > 0 {
+			entry += fmt.Sprint(chosen.Kept[path])
 		}
 		kept = append(kept, entry)
 	}

@@ -57,6 +57,11 @@ func TestIgnoreFileReachesIntoSeveralWatchedFolders(t *testing.T) {
 		w.saveFiles(ann, "docs/b.txt docs/new.pem")
 		time.Sleep(11 * time.Minute)
 		w.expectDownload(bob, "docs", "docs/a.txt", "docs/b.txt")
+
+		w.saveFile(ann, ".p2pignore", "*.pem\n*.key\n")
+		w.saveFiles(ann, "docs/c.txt docs/new.key")
+		time.Sleep(11 * time.Minute)
+		w.expectDownload(bob, "docs", "docs/a.txt", "docs/b.txt", "docs/c.txt")
 	})
 }
 

@@ -282,11 +282,12 @@ func makeSendRequest(ctx context.Context, con *console.Console, paths []string, 
 
 // applyExclusions gives each path of req its own patterns, and drops the paths that are left out whole.
 func applyExclusions(ctx context.Context, con *console.Console, s *config.Settings, typed []string, req *offers.SendRequest) error {
-	kept, err := con.ChoosePaths(ctx, share.NamedPaths{Paths: req.Paths, Excludes: typed, ListShared: overlap.NewLister(con, s)})
+	chosen, err := con.ChoosePaths(ctx, share.NamedPaths{Paths: req.Paths, Excludes: typed, ListShared: overlap.NewLister(con, s)})
 	if err != nil {
 		return err
 	}
 
+	kept := chosen.Kept
 	req.Paths = slices.DeleteFunc(req.Paths, func(path string) bool {
 		_, isKept := kept[path]
 		return !isKept

@@ -295,14 +295,15 @@ func (f *addFlags) applyExclusions(ctx context.Context, con *console.Console, s 
 	for _, req := range requests {
 		named.Paths = append(named.Paths, req.Path)
 	}
-	patterns, err := con.ChoosePaths(ctx, named)
+	chosen, err := con.ChoosePaths(ctx, named)
 	if err != nil {
 		return nil, err
 	}
 
 	for _, req := range requests {
-		if own, isKept := patterns[req.Path]; isKept {
+		if own, isKept := chosen.Kept[req.Path]; isKept {
 			req.Exclude = own
+			req.OuterRules = chosen.ObeysRules && f.Watch
 			kept = append(kept, req)
 		}
 	}

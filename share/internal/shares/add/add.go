@@ -34,6 +34,7 @@ type Options struct {
 	Name        string
 	Hidden      bool
 	Exclude     []string
+	OuterRules  bool
 	Scope       report.Scope
 	Term        report.Term
 	Area        report.Area

@@ -32,6 +32,10 @@ func (a *addJob) loadExclusions() (err error) {
 		}
 	}
 
+	if a.options.OuterRules {
+		q.Kept = append(q.Kept, exclusion.ListOuter(a.adder.Catalog, a.path)...)
+	}
+
 	isComparison := !a.owner.IsZero() && a.updatedKey != 0 // it asks whether the user has changed a file, not a rule
 	if isComparison {
 		a.rules = exclusion.Restore(a.adder.Catalog, a.path, q.Kept)

@@ -17,6 +17,7 @@ import (
 	"strings"
 
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -131,6 +132,18 @@ func OfShare(r catalog.Record) (_ catalog.Exclusion, ok bool) {
 		return catalog.Exclusion{}, false
 	}
 	return catalog.Exclusion{Dir: r.Path, Patterns: how.Exclude, Places: how.Places}, true
+}
+
+// ListOuter returns the exclusions for Query.Kept with which the ignore files above a directory reach it, although no share has them.
+func ListOuter(c *catalog.Catalog, dir string) (list []catalog.Exclusion) {
+	c.Spellings.Add(dir)
+	ignores := disk.NewIgnoresAround()
+	for _, form := range c.Spellings.Find(dir) {
+		if outermost := ignores.FindOutermost(filepath.Dir(form)); outermost != "" {
+			list = append(list, catalog.Exclusion{Dir: outermost})
+		}
+	}
+	return list
 }
 
 // choose takes the exclusions of the present shares, and the kept ones that say more. The others have ended.

@@ -12,7 +12,7 @@ import (
 // IgnoresAround applies to single paths the ignore files of the directories around them, shared or not. It remembers what it has
 // read, so that thousands of paths are cheap. It is not safe for concurrent use.
 type IgnoresAround struct {
-	outermost map[string]string    // results of findOutermost
+	outermost map[string]string    // results of FindOutermost
 	rules     map[string]*Rules    // by their roots
 	lists     map[string][]Pattern // results of ListPatterns
 }
@@ -24,7 +24,7 @@ func NewIgnoresAround() *IgnoresAround {
 
 // Excludes reports whether the ignore files above an absolute path exclude it. It returns report.ErrIgnoreFile if that is unknown.
 func (x *IgnoresAround) Excludes(path string, isDir bool) (bool, error) {
-	dir := x.findOutermost(filepath.Dir(path))
+	dir := x.FindOutermost(filepath.Dir(path))
 	if dir == "" || dir == path {
 		return false, nil
 	}
@@ -55,7 +55,7 @@ func (x *IgnoresAround) ExcludesFrom(dir, local string, isDir bool) (bool, error
 // ListPatterns returns the patterns of the ignore files in a directory. It leaves errors to Excludes.
 func (x *IgnoresAround) ListPatterns(dir string) []Pattern {
 	list, isKnown := x.lists[dir]
-	if isKnown || x.findOutermost(dir) == "" {
+	if isKnown || x.FindOutermost(dir) == "" {
 		return list
 	}
 
@@ -87,9 +87,9 @@ func MatchTyped(texts []string, workDir string) func(path string, isDir bool) bo
 	}
 }
 
-// findOutermost returns the outermost directory at or above dir that has an ignore file, or "". The search ends at a directory that
+// FindOutermost returns the outermost directory at or above dir that has an ignore file, or "". The search ends at a directory that
 // can't be listed, because Rules would find no ignore file below it.
-func (x *IgnoresAround) findOutermost(dir string) string {
+func (x *IgnoresAround) FindOutermost(dir string) string {
 	found, isKnown := x.outermost[dir]
 	if isKnown {
 		return found
@@ -97,7 +97,7 @@ func (x *IgnoresAround) findOutermost(dir string) string {
 
 	entries, err := listDirAbove(dir)
 	if parent := filepath.Dir(dir); err == nil && parent != dir {
-		found = x.findOutermost(parent)
+		found = x.FindOutermost(parent)
 	}
 	if found == "" && slices.ContainsFunc(entries, IsIgnoreFile) {
 		found = dir
