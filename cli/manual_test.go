@@ -170,6 +170,7 @@ func TestHelpKnowsOtherNamesOfPages(t *testing.T) {
 	for name, topic := range map[string]string{
 		"running": "daemon", "browser": "web", "copies": "groups", "internet": "networks", "local-network": "networks",
 		"searching": "downloads", "sending-fr": "first-steps-fr", "security": "privacy",
+		"replicas": "groups", "activity": "downloads", "history": "downloads", "desktop": "daemon", "tls-proxy": "web",
 	} {
 		if runCommand(t, "help", name) != runCommand(t, "help", "manual", topic) {
 			t.Errorf("help %s does not print the page %s", name, topic)

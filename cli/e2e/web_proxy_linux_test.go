@@ -25,7 +25,7 @@ func TestPageBehindNginx(t *testing.T) {
 	nas := lab.NewLANPeer(t, ns)
 	nas.Serve(t, "daemon", "--api", "4711", "--api-host", "nas.example.org", "--folder", nas.Dir)
 
-	page, _ := manual.Page("tls-proxy")
+	page, _ := manual.Page("web")
 	_, block, _ := strings.Cut(page, "```nginx")
 	block, _, _ = strings.Cut(block, "```")
 	block = strings.NewReplacer("443", "8443", "/etc/ssl/nas", dir).Replace(block)

@@ -24,9 +24,9 @@ func Parts() []Part {
 	return []Part{
 		{"Begin", strings.Fields("first-steps install")},
 		{"Use", strings.Fields("sending sharing downloads following syncing syncing-undo web")},
-		{"Connect", strings.Fields("networks own-network daemon tls-proxy desktop privacy troubleshooting")},
-		{"Groups", strings.Fields("groups replicas recovery")},
-		{"Look up", strings.Fields("reference speed names activity first-steps-fr")},
+		{"Connect", strings.Fields("networks own-network daemon privacy troubleshooting")},
+		{"Groups", strings.Fields("groups recovery")},
+		{"Look up", strings.Fields("reference speed names first-steps-fr")},
 		{"For developers", strings.Fields(`developing testing embedding
 			protocols protocols-discovery protocols-offers protocols-sync protocols-recipes protocols-swarm`)},
 	}
@@ -40,8 +40,12 @@ var aliases = map[string]string{
 	"drive":         "web",
 	"gateway":       "web",
 	"webdav":        "web",
-	"history":       "activity",
+	"tls-proxy":     "web",
+	"activity":      "downloads",
+	"history":       "downloads",
 	"copies":        "groups",
+	"replicas":      "groups",
+	"desktop":       "daemon",
 	"internet":      "networks",
 	"local-network": "networks",
 	"running":       "daemon",
