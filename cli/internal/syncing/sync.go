@@ -50,8 +50,10 @@ not spread until you answer with --restore or --accept.
 A daemon syncs all folders, also after a restart. Without a daemon the command
 makes a code only for the second device, or with --expire. With --exit it syncs
 DIR or all folders once with the devices that are online. Exit code 0 means that
-none of them waits for a change. For a one-way copy, use follow. See also
-p2pshare help syncing.`,
+none of them waits for a change. See also p2pshare help syncing.
+
+To keep files on another device and delete them here, use --free. To download
+the changes of a folder without sending yours, use follow.`,
 		Example: `  p2pshare sync ~/notes                         # begin, and print a code
   p2pshare sync 4821-guitar-river-lamp ~/notes  # join on another device
   p2pshare sync                                 # list the synced folders
