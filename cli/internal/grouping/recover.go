@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -179,6 +180,7 @@ func nameExcludedMembers(con *console.Console, s groups.GroupSurvey) string {
 			list = append(list, readMemberNames(con).nameMember(m.Peer))
 		}
 	}
+	slices.Sort(list)
 	return strings.Join(list, ", ")
 }
 
