@@ -33,24 +33,24 @@ func (l *leaderLog) StoreLogs(logs []*raft.Log) error {
 	return l.Log.StoreLogsAhead(logs)
 }
 
-// stableStore stores Raft's term and vote in the log. Raft panics if it can't store a term. So when the log
-// has stopped, stableStore does not return the error, but ends the calling goroutine, which still runs its
-// deferred calls. Node.Run notices the stopped log and returns.
+// stableStore stores Raft's term and vote in the log. Raft panics if it can't store a term. So stableStore does not
+// return an error, but ends the calling goroutine, which still runs its deferred calls. Either the log has stopped,
+// which Node.Run notices, or a heartbeat has outlasted Node.Close.
 type stableStore struct{ *raftlog.Log }
 
 func (s stableStore) Set(key, val []byte) error {
-	return s.exitGoroutineIfStopped(s.Log.Set(key, val))
+	return exitGoroutineAtError(s.Log.Set(key, val))
 }
 
 func (s stableStore) SetUint64(key []byte, val uint64) error {
-	return s.exitGoroutineIfStopped(s.Log.SetUint64(key, val))
+	return exitGoroutineAtError(s.Log.SetUint64(key, val))
 }
 
-func (s stableStore) exitGoroutineIfStopped(err error) error {
-	if err != nil && s.Err() != nil {
+func exitGoroutineAtError(err error) error {
+	if err != nil {
 		runtime.Goexit()
 	}
-	return err
+	return nil
 }
 
 // ErrReplaced stops a Node whose log was replaced by a snapshot. If the old log was longer than the snapshot,

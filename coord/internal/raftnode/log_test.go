@@ -66,3 +66,22 @@ func TestCommittedEntriesAreNotReplaced(t *testing.T) {
 		})
 	}
 }
+
+// A heartbeat with a new term may still be running when its member closes. Raft would panic at an error.
+func TestTermForAClosedLogEndsOnlyItsGoroutine(t *testing.T) {
+	log, _, err := raftlog.Open(t.TempDir(), raftlog.Config{})
+	if err == nil {
+		err = log.Close()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		err := stableStore{log}.SetUint64([]byte("CurrentTerm"), 2)
+		t.Errorf("SetUint64 returns %v, want that it ends the goroutine", err)
+	}()
+	<-done
+}
