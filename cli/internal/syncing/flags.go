@@ -101,6 +101,8 @@ func (f *syncFlags) checkArgs(cmd *cobra.Command, args []string) error {
 		}
 	case (f.undo || f.pause) && len(args) == 1 && looksLikeStepOrTime(args[0]):
 		return console.UsageError(cmd, "--%s %s needs the path of the folder as its last argument", f.action, share.Escape(args[0])).WithHint("for a file of that name, begin with ./")
+	case len(actions) > 0 && len(args) == 0:
+		return console.UsageError(cmd, "--%s needs a path", f.action).WithHint("name it, as in p2pshare sync --%s ~/notes", f.action)
 	case len(actions) > 0:
 		return console.ExpectArgs("one DIR", 1, 1)(cmd, args)
 	}
@@ -150,6 +152,9 @@ func splitSyncArgs(cmd *cobra.Command, args []string) (code, dir string, err err
 	switch {
 	case len(args) == 1 && (console.IsDir(last) || !share.LooksLikeCode(last)):
 		return "", last, nil
+	case len(args) == 2 && isCode(last) && !strings.HasSuffix(front, ":"): // the first word is no label in front of a pasted code
+		return "", "", console.UsageError(cmd, "the code comes before the folder").
+			WithHint("p2pshare sync %s %s", fault.QuoteForShell(last), fault.QuoteForShell(front))
 	case (isCode(all) && console.IsTypedCode(args)) || (share.LooksLikeCode(all) && !share.LooksLikeCode(front)):
 		code = all
 	case (front[0] >= '0' && front[0] <= '9') || share.LooksLikeCode(front):
