@@ -22,6 +22,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // Backup writes a backup of the group to w. It contains everything that was committed before the call or,
@@ -340,7 +341,7 @@ func (c *Coord) checkBackupMayReplace(id GroupID, refuseIfHalted bool) error {
 	}
 	switch why := g.stopError(); {
 	case why == nil:
-		return fmt.Errorf("this device takes part in the group: %w", ErrExists)
+		return report.Explainf(ErrExists, "this device takes part in the group")
 	case refuseIfHalted && errors.Is(why, ErrHalted):
 		return fmt.Errorf("this device's data of the group is intact, and a backup would replace it: %w", why)
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -20,6 +19,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/retry"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // PinOptions describe the content to pin, and how to store it. Coord.PinOf returns them for a share.
@@ -141,7 +141,7 @@ func (cl *Client) askAllToDiscard(ctx context.Context, request wire.Request) (si
 // never sent.
 func (cl *Client) Invite(ctx context.Context, as Admission, ttl time.Duration) (Token, error) {
 	if ttl < time.Millisecond && cl.c.life.Err() == nil {
-		return Token{}, fmt.Errorf("an invitation for %s: it works for a millisecond at least: %w", ttl, ErrInvalid)
+		return Token{}, report.Explainf(ErrInvalid, "an invitation for %s: it works for a millisecond at least", ttl)
 	}
 	var seed [32]byte
 	rand.Read(seed[:])

@@ -13,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // Known returns the groups that this peer follows, is a member of or was a member of, sorted by local name.
@@ -71,10 +72,10 @@ func (c *Coord) Follow(ctx context.Context, l Link, name string) (_ Known, err e
 		return Known{}, err
 	}
 	if k, err := c.FindKnown(l.Group.String()); err == nil && (k.Follows || !c.isFormerMember(k.ID)) {
-		return Known{}, fmt.Errorf("this device is in the group or follows it, as %q: %w", k.Name, ErrExists)
+		return Known{}, report.Explainf(ErrExists, "this device is in the group or follows it, as %q", k.Name)
 	}
 	if len(c.followed.All()) >= follower.Max {
-		return Known{}, fmt.Errorf("this device already follows %d groups, the maximum: %w", follower.Max, ErrInvalid)
+		return Known{}, report.Explainf(ErrInvalid, "this device already follows %d groups, the maximum", follower.Max)
 	}
 	cl := c.Client(l.Group)
 	cl.follows = c.followed.New(l, name)
@@ -109,7 +110,7 @@ func (c *Coord) Unfollow(what string) (Known, error) {
 		return k, err
 	}
 	if !k.Follows {
-		return k, fmt.Errorf("this device is a member of %q: %w", k.Name, ErrInvalid)
+		return k, report.Explainf(ErrInvalid, "this device is a member of %q", k.Name)
 	}
 	return k, c.followed.Remove(k.ID)
 }

@@ -107,7 +107,7 @@ func (c *Coord) resolveInGroups(ctx context.Context, group string, resolve func(
 	if group != "" {
 		k, err := c.FindKnown(group)
 		if err != nil {
-			return nil, fmt.Errorf("unknown group %q: %w", share.Escape(group), share.ErrNotFound)
+			return nil, report.Explainf(share.ErrNotFound, "unknown group %q", share.Escape(group))
 		}
 		groups = []Known{k}
 	}
@@ -138,7 +138,7 @@ func (c *Coord) resolveInGroups(ctx context.Context, group string, resolve func(
 		return nil, unasked
 	}
 	if len(found) == 0 && group != "" {
-		return nil, fmt.Errorf("the group has no such name: %w", share.ErrNotFound)
+		return nil, report.Explainf(share.ErrNotFound, "the group has no such name")
 	}
 	return found, nil
 }

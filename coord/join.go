@@ -23,6 +23,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // MemberOptions are this peer's settings in a group.
@@ -117,7 +118,7 @@ func (c *Coord) checkNewGroupName(name string, id GroupID) error {
 		return fmt.Errorf("%w: group name %s: that is a group's ID", ErrInvalid, name) // Find could not tell this name from an ID
 	}
 	if k, err := c.FindKnown(name); err == nil && k.ID != id && (k.Follows || !c.isFormerMember(k.ID)) {
-		return fmt.Errorf("a group called %q already exists: %w", name, ErrExists)
+		return report.Explainf(ErrExists, "a group called %q already exists", name)
 	}
 	return nil
 }
@@ -230,7 +231,7 @@ func (c *Coord) checkMayJoin(t Token, name string) error {
 		return err
 	}
 	if g, err := c.groupByID(t.Group); err == nil && g.groupFile().WhyInactive() == nil && !errors.Is(g.stopError(), ErrUnreadable) {
-		return fmt.Errorf("this device is in the group, as %q: %w", g.Name(), ErrExists)
+		return report.Explainf(ErrExists, "this device is in the group, as %q", g.Name())
 	}
 	return nil
 }
@@ -282,7 +283,7 @@ func (c *Coord) deleteGroupData(ctx context.Context, id GroupID) error {
 		return err
 	}
 	if g.groupFile().WhyInactive() == nil && g.stopError() == nil {
-		return fmt.Errorf("this device takes part in the group: %w", ErrExists)
+		return report.Explainf(ErrExists, "this device takes part in the group")
 	}
 	c.mu.Lock()
 	runs := c.runs[id]

@@ -2,7 +2,6 @@ package share
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -130,7 +129,7 @@ func (l *Library) FetchSynced(ctx context.Context, path string, o ChooseOptions)
 func (l *Library) FreeSynced(ctx context.Context, path string, o ChooseOptions) (SyncResult, error) {
 	return inSyncedFolder(ctx, l, path, func(ctx context.Context, h synced.Handle) (SyncResult, error) {
 		if o.Older < 0 {
-			return SyncResult{}, fmt.Errorf("the age %v is negative: %w", o.Older, report.ErrRefused)
+			return SyncResult{}, report.Explainf(report.ErrRefused, "the age %v is negative", o.Older)
 		}
 		defer l.reserve.Lend()()
 		return requests.Free(ctx, h, requests.ChooseOptions(o))

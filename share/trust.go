@@ -101,7 +101,7 @@ func (l *Library) Block(p peer.ID, id content.ID) error {
 		return fmt.Errorf("%w: give either a device or a content ID to block", names.ErrBadWhat)
 	}
 	if p == l.node.ID() {
-		return fmt.Errorf("this is the ID of this device: %w", report.ErrRefused)
+		return report.Explainf(report.ErrRefused, "this is the ID of this device")
 	}
 	if err := l.book.Block(p, id); err != nil {
 		return err

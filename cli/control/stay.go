@@ -86,6 +86,9 @@ type PeerUpload struct {
 	Looked   bool       `json:"looked,omitempty"` // true: only the list of a directory was sent
 	// bytes that the peer reports to have got from the other peers that download the same share
 	FromOthers int64 `json:"from_others,omitempty"`
+
+	Share     share.Name `json:"share,omitempty"`      // name of the share that has all files that were sent; left out: there is none
+	ShareSize int64      `json:"share_size,omitempty"` // bytes of that share
 }
 
 // StayEnded is the last event of POST /stay. If neither field is true, the command should start a peer of its own.
@@ -437,7 +440,7 @@ func (s *Server) uploadsEndedAfter(skip int) (ended []share.Upload, count int) {
 func (s *Server) describeUploads(list []share.Upload) (all []PeerUpload) {
 	for _, u := range list {
 		one := PeerUpload{Peer: u.Peer, Alias: s.findNeighborAlias(u.Peer), ID: u.ID, Name: u.Name, Contents: u.Contents, Bytes: u.Bytes, Rate: u.Rate,
-			Looked: u.OnlyLooked, FromOthers: u.FromOthers}
+			Share: u.Share, ShareSize: u.ShareSize, Looked: u.OnlyLooked, FromOthers: u.FromOthers}
 		if whole, err := s.cfg.Library.Lookup(u.ID.String()); err == nil && len(whole) > 0 {
 			one.Size = whole[0].Size
 		}

@@ -244,7 +244,7 @@ func sendTo(t *testing.T, ann, bob *lab.Peer) {
 		b.Await(t, "a note of the offer", func(e lab.Event) bool {
 			return strings.Contains(e.Text("message"), "sends a.bin, 300 KiB; to accept it, run p2pshare inbox accept")
 		})
-		send.Await(t, "word from there", func(e lab.Event) bool { return strings.Contains(e.Text("message"), "accept it there") })
+		send.Await(t, "word from there", func(e lab.Event) bool { return strings.Contains(e.Text("message"), "to accept, with p2pshare receive") })
 		waiting := bob.RunPlain(t, "inbox").Events
 		waiting = slices.DeleteFunc(waiting, func(e lab.Event) bool { return e.Text("state") != "waiting" })
 		if len(waiting) != 1 || waiting[0].Text("from") == b.ID() {

@@ -18,6 +18,7 @@ const (
 )
 
 const (
+	codeRemedy          = "download it with p2pshare get CODE"
 	firewallRemedy      = "a firewall on either side may drop the packets: p2pshare doctor checks this side"
 	offlineRemedy       = "the devices that have it may be offline: try again later, any downloaded data is kept"
 	orNameSource        = "; or name another device that has it with --peer"
@@ -28,6 +29,7 @@ const (
 var briefHints = map[error]string{
 	node.ErrNoAnswer:          firewallRemedy,
 	report.ErrPublisherAbsent: AbsentPublisherRemedy,
+	share.ErrIsCode:           codeRemedy,
 	share.ErrUnreachable:      offlineRemedy,
 	report.ErrOnlyLocal:       "p2pshare lan lists what is shared here; " + OtherNetworksRemedy,
 }

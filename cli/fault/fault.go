@@ -218,7 +218,7 @@ var causes = []struct {
 	{share.ErrBadNote, Usage, "bad_note", ""},
 	{share.ErrBadName, Usage, "bad_name", "a name is one path component of printable Unicode, at most 255 bytes"},
 	{share.ErrBadCode, Usage, "bad_code", "p2pshare send prints the code for the sender; for a file with such a name, use --literal"},
-	{share.ErrIsCode, Usage, "bad_what", "p2pshare get CODE takes it, and POST /api/v1/receive; a name that looks like one is got with --literal"},
+	{share.ErrIsCode, Usage, "bad_what", codeRemedy + ", or with POST /api/v1/receive; for a file with such a name, use --literal"},
 	{share.ErrMayBeCode, Usage, "bad_what", "a code is a number and three words, with nothing around it; if this is no code, get --literal and find --literal search for it"},
 	{share.ErrIsSecret, Usage, "bad_what", "only the command that has asked for it takes it; p2pshare get --literal searches for such a name anyway"},
 	{share.ErrIsLink, Usage, "bad_what", "p2pshare get takes a link that begins with p2pshare:, and a browser opens a web address"},

@@ -37,6 +37,7 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/report"
 	"github.com/p2pshare/p2pshare/share/seal"
 	"golang.org/x/sync/errgroup"
 )
@@ -170,7 +171,7 @@ func (x *Index) findOtherOwnersPins(ctx context.Context, group string, pins []sh
 	if len(found) > 0 || err == nil || slices.ContainsFunc(x.selectGroups(group), func(k coord.Known) bool { return k.Follows }) {
 		return found, nil
 	}
-	return nil, fmt.Errorf("%q is not the name of an ordinary pin, and some encrypted pins can't be opened now: %w", share.Escape(string(name)), share.ErrNotFound)
+	return nil, report.Explainf(share.ErrNotFound, "%q is not the name of an ordinary pin, and some encrypted pins can't be opened now", share.Escape(string(name)))
 }
 
 // ByID finds the sealed content whose plain bytes have this content ID. See share.Library.SetSealed.
@@ -398,7 +399,7 @@ func (x *Index) readOrReuseSealedPins(ctx context.Context, k coord.Known) list {
 const headWait = 10 * time.Second
 
 func replacedError(name share.Name) error {
-	return fmt.Errorf("another member has replaced the encrypted copies of %s: %w", share.Escape(string(name)), share.ErrRefused)
+	return report.Explainf(share.ErrRefused, "another member has replaced the encrypted copies of %s", share.Escape(string(name)))
 }
 
 // Open opens the keys of a sealed directory in a group, and describes the plain content. A caller that looks for a
@@ -419,7 +420,7 @@ func (x *Index) Open(ctx context.Context, p share.Indexed) (share.Indexed, error
 	own := key != nil && h.SealedBy(*key, main)
 	claimsCurrent := !p.IsEarlier && !isSecondName(p)
 	if own && claimsCurrent && x.isOlderThanLastPinned(p, h) {
-		return share.Indexed{}, fmt.Errorf("another member has pinned an older version of %s: %w", share.Escape(string(h.Name)), share.ErrRefused)
+		return share.Indexed{}, report.Explainf(share.ErrRefused, "another member has pinned an older version of %s", share.Escape(string(h.Name)))
 	}
 	isForged := !own && key != nil && seal.PinName(*key, h.Kind, h.Name) == main
 	if isForged && isSecondName(p) { // a forged version is kept like any other when the owner takes the name back

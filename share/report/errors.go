@@ -14,7 +14,7 @@ import (
 )
 
 // ErrBlocked matches errors for a peer or content that the user has blocked.
-var ErrBlocked = fmt.Errorf("it is blocked: %w", ErrRefused)
+var ErrBlocked = Explainf(ErrRefused, "it is blocked")
 
 var (
 	// ErrNotFound: no peer that was asked has the content. Wait, or ask other peers.

@@ -27,7 +27,11 @@ const (
 	KeySyncAnswerFirst    = "sync.answer_first"
 	KeySyncResumeFirst    = "sync.resume_first"
 
-	KeyPublisherAbsent = "get.publisher_absent" // of a note whose first part is that publisher
+	// These keys are of notes that announce an earlier version. The first part of each is the publisher.
+	KeyPublisherAbsent  = "get.publisher_absent"
+	KeyPublisherStopped = "get.publisher_stopped"
+	KeyPublisherEdited  = "get.publisher_edited"
+	KeyPublisherOlder   = "get.publisher_older"
 
 	KeyChangedLater = "entry.changed_later"
 	KeyLeftOut      = "add.left_out"

@@ -2,7 +2,6 @@ package report
 
 import (
 	"encoding/json"
-	"fmt"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -178,4 +177,4 @@ const (
 )
 
 // ErrSenderStopped reports that the sender has ended an offer during its download. It matches ErrUnreachable.
-var ErrSenderStopped = fmt.Errorf("the sender stopped: %w", ErrUnreachable)
+var ErrSenderStopped = Explainf(ErrUnreachable, "the sender stopped")

@@ -133,6 +133,22 @@ func (s Sentence) AsMessage() Message { return Message{Text: s.String(), Parts: 
 // Errorf is like fmt.Errorf, but keeps its arguments for SentenceOf. It is for p2pshare itself, and may change.
 func Errorf(format string, args ...any) error { return node.Errorf(format, args...) }
 
+// Explainf returns an error that matches kind, such as ErrRefused. Its sentence must be complete without the words of the kind,
+// because only the full form ends with them. It is for p2pshare itself, and may change.
+func Explainf(kind error, format string, args ...any) error {
+	why := Errorf(format, args...)
+	return &explainedError{Errorf("%w: %w", why, kind), why}
+}
+
+// explainedError makes its sentence only on request, because many are made before main.
+type explainedError struct {
+	error
+	why error
+}
+
+func (e *explainedError) Unwrap() error      { return e.error }
+func (e *explainedError) Sentence() Sentence { return SentenceOf(e.error).Briefly(SentenceOf(e.why)) }
+
 type briefError struct {
 	error
 	brief Sentence

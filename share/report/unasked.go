@@ -80,17 +80,24 @@ func NotFound(where string, absent node.Absent, unanswered []error) error {
 // NotFoundBy is NotFound for a search with this report. It is for p2pshare itself, and may change.
 func NotFoundBy(n *node.Node, r SearchReport, absent node.Absent, unanswered []error) error {
 	where := Searched(n, r)
-	err := NotFound(where, absent, unanswered)
-	isEntry := n.Role() == node.RoleHelper || n.IsInWideDHT() // other networks have joined this peer
-	if errors.Is(err, ErrUnasked) || hasWayOut(n) || (isEntry && hasSearchedFar(n, r)) {
+	if err := NotFound(where, absent, unanswered); errors.Is(err, ErrUnasked) {
 		return err
 	}
 
-	err = fmt.Errorf("%s: %w", where, ErrOnlyLocal)
-	if r.LAN && r.Asked == 0 {
+	kind := ErrOnlyLocal
+	isEntry := n.Role() == node.RoleHelper || n.IsInWideDHT() // other networks have joined this peer
+	if hasWayOut(n) || (isEntry && hasSearchedFar(n, r)) {
+		kind = ErrNotFound
+	}
+
+	err := fmt.Errorf("%s: %w", where, kind)
+	switch {
+	case hasSearchedFar(n, r):
+		return WithBrief(err, plainWords(where))
+	case kind == ErrOnlyLocal && r.LAN && r.Asked == 0:
 		return WithBrief(err, plainWords(notOnLAN))
 	}
-	return err
+	return err // where only says who was asked
 }
 
 // WithAbsent adds to the error for an unreachable peer who else could not be asked, because that may be the cause.

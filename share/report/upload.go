@@ -17,6 +17,9 @@ type Upload struct {
 	Name  names.Name // empty: unknown
 	Bytes int64      // sent since the peer opened its first stream
 	Rate  int64      // current bytes per second
+	// Share is the name of the share that has all files that were sent, and ShareSize its bytes. It is empty if there is none.
+	Share     names.Name `json:",omitempty"`
+	ShareSize int64      `json:",omitempty"`
 	// Contents is the number of different contents that were sent to the peer, up to a limit.
 	Contents int
 	// OnlyLooked reports that the peer has got listings and attributes of directories, but no file.

@@ -139,7 +139,7 @@ func offerChangeEvents(before, now share.Offer) (news []api.Event) {
 		switch t.State {
 		case share.OfferWaiting:
 			if was.State == "" && now.To != "" {
-				news = append(news, &api.Note{Message: "the other device has the offer: accept it there"})
+				news = append(news, &api.Note{Message: "waiting for " + receiverDisplayName(t) + " to accept, with p2pshare receive or in its web interface"})
 			}
 		case share.OfferDelivered:
 			d := &Delivered{Receiver: t.Peer, Alias: t.Alias, Picked: t.Picked, Tally: t.Tally}

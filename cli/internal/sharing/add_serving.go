@@ -146,7 +146,8 @@ func (p *servingPrinter) printCrowds(e *control.Crowds) {
 		}
 		hasNewCounts := c.Devices != was.Devices || c.Have != was.Have || c.Downloading != was.Downloading
 		hasNewAdvice := c.CanLeave != was.CanLeave
-		hasEnded := hasNewCounts && c.Downloading == 0
+		hasTakenPart := c.Devices == 1 && c.Have == 0 && p.con.IsBrief() // the line of its upload says all
+		hasEnded := hasNewCounts && c.Downloading == 0 && !hasTakenPart
 
 		switch {
 		case p.con.JSON && (hasNewCounts || hasNewAdvice):
@@ -190,14 +191,20 @@ func (p *servingPrinter) drawStatus() {
 
 func (p *servingPrinter) describeUpload(u control.PeerUpload) string {
 	what := cmp.Or(share.Escape(string(u.Name)), u.ID.Short())
-	much := human.Size(u.Bytes)
-	if u.Looked && u.FromOthers > 0 {
-		much = "none of its data"
-	} else if u.Contents > 1 {
-		what = "several files" // the peer downloads a directory, or several shares
-	} else if u.Bytes < u.Size {
-		much += " of " + human.Size(u.Size)
+	whole := u.Size
+	if u.Contents > 1 && !u.Looked { // the peer downloads a directory, or several shares
+		what = cmp.Or(share.Escape(string(u.Share)), "several files")
+		whole = u.ShareSize
 	}
+
+	much := human.Size(u.Bytes)
+	switch {
+	case u.Looked && u.FromOthers > 0:
+		much = "none of its data"
+	case u.Bytes < whole && !u.Looked:
+		much += " of " + human.Size(whole)
+	}
+
 	to := p.devices.PeerWithID(u.Peer, u.Alias)
 	if to == u.Peer.String() {
 		to = share.ShortPeer(u.Peer)

@@ -10,7 +10,15 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// publisherAbsence holds back the note that a name's publisher can't be reached, in brief output. If the download then finds
+// causesOfFallback says, by the key of a note, why the publisher does not give the version that a download looks for.
+var causesOfFallback = map[string]string{
+	report.KeyPublisherAbsent:  "can't be reached",
+	report.KeyPublisherStopped: "has stopped sharing it",
+	report.KeyPublisherEdited:  "has changed or moved it",
+	report.KeyPublisherOlder:   "offers only an older version",
+}
+
+// publisherAbsence holds back the note that a download falls back on an earlier version, in brief output. If the download then finds
 // no other source, that note is the cause of the failure.
 type publisherAbsence struct {
 	con       *console.Console
@@ -29,7 +37,7 @@ func (a *publisherAbsence) printEvent(e api.Event) {
 }
 
 func namesAbsentPublisher(note *api.Note) bool {
-	return note.Key == report.KeyPublisherAbsent && note.Parts != nil && len(*note.Parts) > 0
+	return causesOfFallback[note.Key] != "" && note.Parts != nil && len(*note.Parts) > 0
 }
 
 // explain returns the result of the download with the publisher as its cause, or else prints the note.
@@ -42,8 +50,12 @@ func (a *publisherAbsence) explain(what string, err error) error {
 		a.progress.PrintEvent(a.note)
 		return a.nameContent(what, err)
 	}
-	cause := report.Sentencef(`"%s": %s can't be reached, and no other source answers`, share.Escape(what), a.publisher)
-	return e.WithSentence(cause).WithHint(fault.AbsentPublisherRemedy)
+
+	e = e.WithSentence(report.Sentencef(`"%s": %s %s, and no other source answers`, share.Escape(what), a.publisher, causesOfFallback[a.note.Key]))
+	if a.note.Key == report.KeyPublisherAbsent {
+		return e.WithHint(fault.AbsentPublisherRemedy)
+	}
+	return e.WithHint("ask its publisher to add it again")
 }
 
 // nameContent replaces the content ID with which an error begins by what the user has typed.

@@ -124,12 +124,14 @@ func isConnecting(d *control.SyncedDir) bool {
 // syncStateText returns the state of a folder and of its devices in one line. If detailed is true, the line also has the
 // parts that change all the time: which devices lack changes, and when offline devices were last seen.
 func syncStateText(d *control.SyncedDir, detailed bool) string {
+	isUnconfirmed := d.State == share.FollowCurrent && !d.IsUpToDate() && !d.Paused // so each device lacks changes
+
 	var with, others []string
 	for _, device := range d.Devices {
 		if trouble := control.DeviceTrouble(device); trouble != "" {
 			others = append(others, trouble)
 		}
-		if device.Lacks && detailed && device.Problem == "" {
+		if device.Lacks && detailed && device.Problem == "" && !isUnconfirmed {
 			others = append(others, device.Name+" lacks changes")
 		}
 		switch {

@@ -39,7 +39,7 @@ func TestSyncShowsWhatAFolderNeeds(t *testing.T) {
 			{Name: "ann", Online: true, Current: true, Waits: true}, {Name: "nas", Online: true, Waits: true, Asks: true}}},
 			[]string{"up to date; 0 files, 0 B; with ann; ann has changes that wait; nas asks"}, nil},
 		"unconfirmed": {share.Synced{State: share.FollowCurrent, Unconfirmed: true, Devices: []share.SyncedDevice{{Name: "bob", Lacks: true, Paused: true}}},
-			[]string{"saved here, but not yet confirmed by another device; 0 files, 0 B; bob lacks changes; bob is paused"}, []string{"up to date"}},
+			[]string{"saved here, but not yet confirmed by another device; 0 files, 0 B; bob is paused"}, []string{"up to date", "lacks"}},
 		"unconfirmed conflict": {share.Synced{State: share.FollowCurrent, Unconfirmed: true, Copies: 1, Devices: []share.SyncedDevice{{Name: "bob"}}},
 			[]string{"not yet confirmed by another device, and with 1 conflict"}, []string{"up to date", "lacks"}},
 		"links elsewhere": {share.Synced{State: share.FollowCurrent, Devices: []share.SyncedDevice{{Name: "ann", Links: 2}, {Name: "nas"}}},

@@ -33,9 +33,10 @@ type folderWatcher struct {
 	endedAt time.Time          // when that code was first missing
 	exits   bool               // the command prints the state of its folder once, at its end
 
-	shown   map[string]*control.SyncedDir // the folders at the last check, by their paths
-	printed map[string]string             // the last text about each of them
-	lines   <-chan string                 // the lines that the user types; nil unless i is offered
+	shown    map[string]*control.SyncedDir // the folders at the last check, by their paths
+	printed  map[string]string             // the last text about each of them
+	lines    <-chan string                 // the lines that the user types; nil unless i is offered
+	isAsking bool                          // the next line says whether to save the setting internet
 }
 
 // awaitDevice prints the news of a daemon's folders while the code is open. It does so only on a terminal.
@@ -63,7 +64,7 @@ func (w *folderWatcher) presentReach(ctx context.Context) {
 	if now, err := w.use.SwitchIPFS(ctx, control.IPFSRequest{}); err == nil && now.Ask && w.use.Settings.LacksWANChoice() {
 		if w.isOnTerminal() && console.PrepareReading(con.IO.In) {
 			w.lines = console.ReadLines(con.IO.In)
-			text += ". Type i and Enter for a device elsewhere: that saves the setting internet = true.\n          " + connect.IPFSConsequences
+			text += ". Type i and Enter for a device elsewhere"
 		} else {
 			text += "; a device elsewhere needs the setting internet: p2pshare help syncing"
 		}
@@ -92,9 +93,7 @@ func (w *folderWatcher) watchFoldersAndInput(ctx context.Context, use *connect.S
 		case <-events:
 		case <-again:
 		case line := <-w.lines:
-			if connect.AsksForInternet(line) {
-				w.joinIPFSPermanently(ctx)
-			}
+			w.handleLine(ctx, line)
 		case <-ctx.Done():
 		}
 	}
@@ -171,6 +170,21 @@ func (w *folderWatcher) printInvitationNews(dirs []*control.SyncedDir) (stillOpe
 	w.invited = nil
 	w.lines = nil
 	return false
+}
+
+// handleLine asks for consent after the line i, and takes the next line as the answer.
+func (w *folderWatcher) handleLine(ctx context.Context, line string) {
+	wasAsking := w.isAsking
+	w.isAsking = connect.AsksForInternet(line)
+
+	switch {
+	case w.isAsking:
+		w.con.PrintOnStderr("Go to the internet, now and from now on? That saves the setting internet = true.\n%s [y/N]", connect.IPFSConsequences)
+	case wasAsking && console.IsYes(line):
+		w.joinIPFSPermanently(ctx)
+	case wasAsking:
+		w.con.PrintNote("the code works only on this network")
+	}
 }
 
 // joinIPFSPermanently joins the IPFS network, and saves the setting, because the devices must also meet

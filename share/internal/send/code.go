@@ -3,7 +3,6 @@ package send
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"path/filepath"
 	"time"
 
@@ -16,9 +15,9 @@ import (
 
 // These errors mean that a code is right, but was made for another purpose. They match report.ErrRefused.
 var (
-	ErrCodeSends    = report.WithKey(fmt.Errorf("the code is for sending files, not for receiving: %w", report.ErrRefused), "code.for_sending", nil)
-	ErrCodeReceives = report.WithKey(fmt.Errorf("the code is for receiving files, not for sending: %w", report.ErrRefused), "code.for_receiving", nil)
-	ErrCodeSyncs    = report.WithKey(fmt.Errorf("the code is for syncing a folder: %w", report.ErrRefused), "code.for_syncing", nil)
+	ErrCodeSends    = report.WithKey(report.Explainf(report.ErrRefused, "the code is for sending files, not for receiving"), "code.for_sending", nil)
+	ErrCodeReceives = report.WithKey(report.Explainf(report.ErrRefused, "the code is for receiving files, not for sending"), "code.for_receiving", nil)
+	ErrCodeSyncs    = report.WithKey(report.Explainf(report.ErrRefused, "the code is for syncing a folder"), "code.for_syncing", nil)
 )
 
 // ReceiveOptions has the same fields as share.ReceiveOptions, which documents them.
@@ -67,9 +66,9 @@ func (of *Office) RequestFiles(o RequestOptions) (report.Offer, error) {
 
 	switch {
 	case !filepath.IsAbs(o.Dir):
-		return report.Offer{}, fmt.Errorf("%s: not an absolute path: %w", names.Escape(o.Dir), report.ErrRefused)
+		return report.Offer{}, report.Explainf(report.ErrRefused, "%s: not an absolute path", names.Escape(o.Dir))
 	case o.Senders < 1 || o.Max < 0:
-		return report.Offer{}, fmt.Errorf("%d senders of %d bytes: %w", o.Senders, o.Max, report.ErrRefused)
+		return report.Offer{}, report.Explainf(report.ErrRefused, "%d senders of %d bytes", o.Senders, o.Max)
 	}
 	if err := offer.CheckLife(o.Expire); err != nil {
 		return report.Offer{}, err

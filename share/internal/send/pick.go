@@ -3,7 +3,6 @@ package send
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -25,7 +24,7 @@ type pick struct {
 func (of *Office) Pick(ctx context.Context, id string, tree *Tree, only []names.Path) error {
 	only = slices.Compact(slices.Sorted(slices.Values(only)))
 	if len(only) == 0 || len(only) > report.OfferItemsMax {
-		return fmt.Errorf("pick between 1 and %d files: %w", report.OfferItemsMax, report.ErrRefused)
+		return report.Explainf(report.ErrRefused, "pick between 1 and %d files", report.OfferItemsMax)
 	}
 
 	picked, err := tree.selectPaths(ctx, only)

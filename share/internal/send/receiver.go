@@ -21,7 +21,7 @@ func (of *Office) ResolveReceiver(text string) (peer.ID, error) {
 	case 1:
 		return found[0], nil
 	case 0:
-		return "", fmt.Errorf("\"%s\" is neither a contact, nor a device that is online, nor a device ID: %w", shown, report.ErrNotFound)
+		return "", report.Explainf(report.ErrNotFound, "\"%s\" is neither a contact, nor a device that is online, nor a device ID", shown)
 	}
 
 	var all []string

@@ -132,7 +132,7 @@ func (t *offerDownload) sendNote(note report.Message) {
 	}
 }
 
-var errItemGone = fmt.Errorf("its sender no longer has it: %w", report.ErrNotFound)
+var errItemGone = report.Explainf(report.ErrNotFound, "its sender no longer has it")
 
 // downloadItem downloads item i. The list of items in an offer may be outdated. If the sender no longer has the
 // item as listed, downloadItem requests the current list, and tries once more. There is no second attempt if

@@ -122,7 +122,7 @@ func (of *Office) checkTargetNameAndDir(dir, name string) (names.Name, error) {
 		return "", err
 	}
 	if inside, err := disk.InsideHome(dir, of.Home.SameFile); err != nil || inside {
-		return "", errors.Join(err, fmt.Errorf("%s: files can't be saved in a p2pshare data directory: %w", names.Escape(dir), report.ErrRefused))
+		return "", errors.Join(err, report.Explainf(report.ErrRefused, "%s: files can't be saved in a p2pshare data directory", names.Escape(dir)))
 	}
 	return n, nil
 }

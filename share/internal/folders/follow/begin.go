@@ -65,13 +65,11 @@ func (fo *Follower) newRecord(ctx context.Context, w names.What, dir string, pee
 
 	switch {
 	case f.Publisher == fo.Node.ID():
-		return f, fmt.Errorf("%s: this device is its publisher: %w", names.Escape(string(w.Name)), report.ErrRefused)
+		return f, report.Explainf(report.ErrRefused, "%s: this device is its publisher", names.Escape(string(w.Name)))
 	case w.Name == "" || (f.Publisher == "" && f.Group == ""):
-		return f, fmt.Errorf("%s: only the folder of a publisher or a group can be followed, such as ann/photos or @team/photos: %w",
-			names.Escape(w.String()), report.ErrRefused)
+		return f, report.Explainf(report.ErrRefused, "%s: only the folder of a publisher or a group can be followed, such as ann/photos or @team/photos", names.Escape(w.String()))
 	case isLink && fo.Resolver.HasLostName(ctx, w):
-		return f, fmt.Errorf("its publisher now shares another folder as %q, so this one can only be downloaded with get: %w",
-			names.Escape(string(w.Name)), report.ErrRefused)
+		return f, report.Explainf(report.ErrRefused, "its publisher now shares another folder as %q, so this one can only be downloaded with get", names.Escape(string(w.Name)))
 	}
 	return f, nil
 }

@@ -228,9 +228,9 @@ func (fo *Follower) addJob(f catalog.Followed) (*job, error) {
 			j.wakeUp()
 			return j, nil
 		case isSame:
-			return nil, fmt.Errorf("%s already follows %s, stop that first: %w", names.Escape(f.Dir), names.Escape(string(r.Name)), report.ErrRefused)
+			return nil, report.Explainf(report.ErrRefused, "%s already follows %s, stop that first", names.Escape(f.Dir), names.Escape(string(r.Name)))
 		case fo.Catalog.Overlaps(r.Dir, f.Dir):
-			return nil, fmt.Errorf("%s and %s, which is followed already, can't contain each other: %w", names.Escape(f.Dir), names.Escape(r.Dir), report.ErrRefused)
+			return nil, report.Explainf(report.ErrRefused, "%s and %s, which is followed already, can't contain each other", names.Escape(f.Dir), names.Escape(r.Dir))
 		}
 	}
 	if err := fo.Catalog.PutFollowed(&f); err != nil {
@@ -285,7 +285,7 @@ func (fo *Follower) Accept(dir string) error {
 		return notFollowedError(dir)
 	}
 	if j.question == nil {
-		return fmt.Errorf("%s: there is nothing to accept: %w", names.Escape(dir), report.ErrRefused)
+		return report.Explainf(report.ErrRefused, "%s: there is nothing to accept", names.Escape(dir))
 	}
 	j.accepted, j.question = j.question, nil
 	j.setStatus(report.FollowUpdating, nil)

@@ -168,7 +168,7 @@ func (fo *Follower) linkSlowDownloads(ctx context.Context, slow *slowDownloads, 
 }
 
 func notDirectoryError(f *catalog.Followed) error {
-	return fmt.Errorf("%s is a file, and only folders can be followed: %w", names.Escape(string(f.Name)), report.ErrRefused)
+	return report.Explainf(report.ErrRefused, "%s is a file, and only folders can be followed", names.Escape(string(f.Name)))
 }
 
 // openOrCreateDir opens a followed directory. It creates the directory only before the first update, or if the user has asked for the missing files.
@@ -188,7 +188,7 @@ func (fo *Follower) openOrCreateDir(f *catalog.Followed) (*os.Root, error) {
 }
 
 // errNoAttrs ends an update, so that the next one tries again.
-var errNoAttrs = fmt.Errorf("the times, modes and links of its files could not be downloaded: %w", report.ErrUnreachable)
+var errNoAttrs = report.Explainf(report.ErrUnreachable, "the times, modes and links of its files could not be downloaded")
 
 func isForOwnerAlone(root *os.Root) bool {
 	info, err := root.Stat(".")
@@ -330,7 +330,7 @@ func (k *followKind) checkOlderVersion(ctx context.Context, m report.Manifest) e
 	if newest, err := k.follower.Resolver.Newest(ctx, f.Publisher, f.Name); err == nil && newest.ID == m.ID {
 		return question
 	}
-	return fmt.Errorf("only an older version was found: %w", report.ErrUnreachable)
+	return report.Explainf(report.ErrUnreachable, "only an older version was found")
 }
 
 // updateAll compares all files, and replaces the share of the directory by a new one.

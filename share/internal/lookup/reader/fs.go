@@ -243,7 +243,7 @@ func (op *Opener) ReadDir(ctx context.Context, w names.What, o Options) iter.Seq
 	return func(yield func(names.Entry, error) bool) {
 		m, err := op.Resolve(ctx, w, o)
 		if err == nil && m.Kind != names.KindDir {
-			err = report.Errorf("%s is a file: %w", report.MentionRequest(w), report.ErrNotFound)
+			err = report.Explainf(report.ErrNotFound, "%s is a file", report.MentionRequest(w))
 		}
 		if err != nil {
 			yield(names.Entry{}, err)

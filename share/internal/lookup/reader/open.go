@@ -196,7 +196,7 @@ func (op *Opener) resolveIgnoringPath(ctx context.Context, w names.What, o lookO
 		return m, err
 	}
 	if op.Book.Blocked("", w.ID) {
-		return m, report.Errorf("%s is blocked: %w", w.ID, report.ErrRefused)
+		return m, report.Explainf(report.ErrRefused, "%s is blocked", w.ID)
 	}
 	r, isRecorded, err := op.Catalog.FirstByID(w.ID)
 	if err != nil {
@@ -290,7 +290,7 @@ func (op *Opener) OpenResolved(ctx context.Context, m Resolved, o Options) (*Rea
 // openContent opens a file, or the listing of a directory.
 func (op *Opener) openContent(ctx context.Context, m Resolved, o Options) (*Reader, error) {
 	if op.Book.Blocked("", m.ID) {
-		return nil, report.Errorf("%s is blocked: %w", m.ID, report.ErrRefused)
+		return nil, report.Explainf(report.ErrRefused, "%s is blocked", m.ID)
 	}
 	if m.origin.sealed != nil {
 		return op.openDecrypted(ctx, m, o)

@@ -74,5 +74,5 @@ func findPlaintextRange(h seal.Head, plain *seal.ReaderAt, id content.ID) (at, s
 			}
 		}
 	}
-	return 0, 0, report.Errorf("%s is not in the encrypted folder: %w", id, report.ErrNotFound)
+	return 0, 0, report.Explainf(report.ErrNotFound, "%s is not in the encrypted folder", id)
 }

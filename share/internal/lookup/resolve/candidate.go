@@ -242,17 +242,17 @@ func (s *search) notFoundError(w names.What) error {
 	case len(r.Corrupt) > 0:
 		return report.Errorf("%s: %w", what, r.Corrupt[0])
 	case len(s.outdated) > 0:
-		return report.Errorf("%s: devices offer only versions that are older than the one downloaded before: %w", what, report.ErrRefused)
+		return report.Explainf(report.ErrRefused, "%s: devices offer only versions that are older than the one downloaded before", what)
 	case len(s.edited) > 0:
 		return report.Errorf("%s: %w", what, ErrEdited)
 	case r.Asked == 0 && r.DialErr != nil:
 		unreachable := report.Errorf("%s: %w: %w", what, report.ErrUnreachable, r.DialErr)
 		return report.WithAbsent(providers.WithUnasked(unreachable, s.unasked), s.absent)
 	case w.Prefix != "" && len(s.newest) > 0:
-		return report.Errorf("%s: %d publishers use this name, but no ID begins with this prefix: %w", what, len(s.newest), report.ErrNotFound)
+		return report.Explainf(report.ErrNotFound, "%s: %d publishers use this name, but no ID begins with this prefix", what, len(s.newest))
 	}
 	if denied && s.absent.Excluded == nil { // the silence of others does not matter
-		return report.Errorf("%s: %w: %w", what, ErrNotPublished, report.ErrNotFound)
+		return report.Explainf(report.ErrNotFound, "%s: %w", what, ErrNotPublished)
 	}
 	if s.unasked > 0 {
 		return report.Errorf("%s: %w", what, providers.NotFound(s.absent, r.Unanswered, s.unasked))

@@ -112,12 +112,13 @@ func (s *tierSearch) lastDownloadedOrChosen(f *Outcome, choice report.Choice, q 
 	}
 	held.Tier = report.TierBook
 	why := "no longer publishes it"
-	key := ""
+	key := report.KeyPublisherStopped
 	switch {
 	case s.search.firstUnwithdrawnSeq(choice.Publisher) > 0:
 		why = "has withdrawn it"
 	case s.search.hasEditedFile(choice.Publisher):
 		why = "has changed or moved the file, and has not shared it again"
+		key = report.KeyPublisherEdited
 	case !q.answered:
 		why = "is unreachable"
 		key = report.KeyPublisherAbsent

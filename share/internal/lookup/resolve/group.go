@@ -60,7 +60,7 @@ func (r *Resolver) findInGroups(ctx context.Context, w names.What, m *report.Met
 func (r *Resolver) findPinned(ctx context.Context, w names.What, m *report.Meter) ([]Candidate, error) {
 	if r.index == nil || !r.indexed() {
 		if w.Group != "" {
-			return nil, fmt.Errorf("unknown group %q: %w", names.Escape(w.Group), report.ErrNotFound)
+			return nil, report.Explainf(report.ErrNotFound, "unknown group %q", names.Escape(w.Group))
 		}
 		return nil, nil
 	}
@@ -93,7 +93,7 @@ func (r *Resolver) searchGroups(ctx context.Context, w names.What, m *report.Met
 		e.Count = len(found)
 	})
 	if err == nil && len(found) == 0 {
-		err = fmt.Errorf("%q: no group of this device has it: %w", names.Escape(w.String()), report.ErrNotFound)
+		err = report.Explainf(report.ErrNotFound, "%q: no group of this device has it", names.Escape(w.String()))
 	}
 	return &Outcome{Candidates: found}, err
 }

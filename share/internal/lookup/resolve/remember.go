@@ -114,8 +114,8 @@ func (q *Request) tellUserOfNewVersion(c Candidate, s *search, trust report.Trus
 	case err != nil:
 		return err
 	case got && last.ID != c.ID && m.Seq > last.Seq:
-		q.meter.Note("%s published a new version on %s: %s replaces %s, which was downloaded on %s", trust.Mention(publisher),
-			m.Issued.Local().Format(time.DateOnly), c.ID.Short(), last.ID.Short(), last.At.Local().Format(time.DateOnly))
+		details := report.Sentencef(": %s replaces %s, which was downloaded on %s", c.ID.Short(), last.ID.Short(), last.At.Local().Format(time.DateOnly))
+		q.meter.Note("%s published a new version on %s%s", trust.Mention(publisher), m.Issued.Local().Format(time.DateOnly), details.AsDetail())
 	case !got:
 		s.mu.Lock()
 		old, ok := s.replaced[publisher]

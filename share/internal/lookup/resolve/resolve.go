@@ -3,7 +3,6 @@ package resolve
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -24,7 +23,7 @@ func (q *Request) Resolve(ctx context.Context) (Candidate, error) {
 
 	if !q.what.ID.IsZero() {
 		if q.resolver.Book.Blocked("", q.what.ID) {
-			return Candidate{}, report.Errorf("%s is blocked: %w", q.what.ID, report.ErrRefused)
+			return Candidate{}, report.Explainf(report.ErrRefused, "%s is blocked", q.what.ID)
 		}
 		if q.what.Newest && len(q.what.Peers) > 0 {
 			return q.resolveLink(ctx)
@@ -161,7 +160,7 @@ func (q *Request) pickOrProbeCandidates(ctx context.Context, f *Outcome) ([]Cand
 	if pick := q.options.Pick; !pick.IsZero() {
 		i := slices.IndexFunc(found, func(c Candidate) bool { return c.ID == pick })
 		if i < 0 {
-			return nil, report.Errorf("%q: this name does not refer to %s: %w", names.Escape(q.what.String()), pick, report.ErrNotFound)
+			return nil, report.Explainf(report.ErrNotFound, "%q: this name does not refer to %s", names.Escape(q.what.String()), pick)
 		}
 		return found[i : i+1], nil
 	}
@@ -257,7 +256,7 @@ func (q *Request) reportAndCheckPublisher(c Candidate, trust report.Trust) error
 		q.meter.Note("#%s is a short prefix (%d of 64 digits): it selects a version but does not prove its origin", q.what.Prefix, n)
 	}
 	if q.options.Strict {
-		return fmt.Errorf("%q: only unknown publishers use this name (%s): %w", names.Escape(string(c.Name)), report.Count(len(c.Publishers), "publisher"), report.ErrRefused)
+		return report.Explainf(report.ErrRefused, "%q: only unknown publishers use this name (%s)", names.Escape(string(c.Name)), report.Count(len(c.Publishers), "publisher"))
 	}
 
 	q.noteUnverifiedName(c, trust)

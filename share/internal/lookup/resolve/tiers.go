@@ -49,7 +49,7 @@ func (f *Outcome) addNote(format string, args ...any) {
 	f.notes = append(f.notes, report.Sentencef(format, args...).AsMessage())
 }
 
-// noteEarlierVersion adds the note that says why a version from an earlier download is used. key may be empty.
+// noteEarlierVersion adds the note that says why a version from an earlier download is used.
 func (f *Outcome) noteEarlierVersion(key string, why report.Sentence) {
 	f.notes = append(f.notes, report.Message{Text: why.String(), Key: key, Parts: why})
 }
@@ -80,7 +80,7 @@ type tierSearch struct {
 // Every source that is asked is recorded in trail, which may be nil.
 func (r *Resolver) Search(ctx context.Context, w names.What, o Options, m *report.Meter, trail *report.Trail) (*Outcome, error) {
 	if w.Name == "" && w.ID.IsZero() {
-		return &Outcome{}, report.Errorf("no name given, and no content can have the ID %s: %w", zeroID, report.ErrNotFound)
+		return &Outcome{}, report.Explainf(report.ErrNotFound, "no name given, and no content can have the ID %s", zeroID)
 	}
 	trust, err := r.Book.View()
 	if err != nil {
@@ -97,7 +97,7 @@ func (r *Resolver) Search(ctx context.Context, w names.What, o Options, m *repor
 		o.From = w.Publisher
 	}
 	if o.From != "" && r.Book.Blocked(o.From, zeroID) {
-		return &Outcome{}, report.Errorf("%s is blocked: %w", trust.Mention(o.From), report.ErrRefused)
+		return &Outcome{}, report.Explainf(report.ErrRefused, "%s is blocked", trust.Mention(o.From))
 	}
 	if o.From != "" && !w.At.IsZero() {
 		return &Outcome{}, report.Errorf("%w: only a name in a group has versions by time, but %q is one of %s", names.ErrBadWhat, names.Escape(w.String()), trust.Mention(o.From))
@@ -272,7 +272,7 @@ func (s *tierSearch) resolvePublisherName(ctx context.Context, f *Outcome) error
 		return nil
 	}
 	if s.search.firstUnwithdrawnSeq(p) > 0 {
-		return report.Errorf("%s: %w: %s: %w", s.resolver.quoteRequest(s.what), ErrWithdrawn, s.trust.Mention(p), report.ErrNotFound)
+		return report.Explainf(report.ErrNotFound, "%s: %w: %s", s.resolver.quoteRequest(s.what), ErrWithdrawn, s.trust.Mention(p))
 	}
 	q = s.search.publisherInquiryResult(p)
 	if q.answered {
@@ -461,7 +461,7 @@ func (s *tierSearch) addFriendAnswers(f *Outcome) (missing []report.Friend, err 
 		key := report.KeyPublisherAbsent
 		if refused {
 			why = "offers an older version"
-			key = ""
+			key = report.KeyPublisherOlder
 		}
 		f.noteEarlierVersion(key, report.Sentencef("%s %s: using the version downloaded on %s",
 			s.trust.Mention(friend.Peer), why, held.knownSince.Local().Format(time.DateOnly)))

@@ -48,7 +48,7 @@ func (r *Resolver) FindIndexed(ctx context.Context, w names.What) ([]report.Inde
 	case len(all) == 0:
 		return nil, nil
 	case w.Newest:
-		return nil, fmt.Errorf("its current version can't be opened now: %w", report.ErrUnreachable)
+		return nil, report.Explainf(report.ErrUnreachable, "its current version can't be opened now")
 	}
 	return nil, &noVersionError{what: w, oldest: all[len(all)-1]}
 }

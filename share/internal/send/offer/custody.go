@@ -219,7 +219,7 @@ func (d *Desk) AdmitStored(id string, items []report.OfferItem) error {
 	same := func(a, b report.OfferItem) bool { return a.Name == b.Name && a.Kind == b.Kind && a.Size == b.Size }
 	return d.withArrivingSealedOffer(id, func(s custody) error {
 		if !slices.EqualFunc(items, s.Stored.Items, same) {
-			return fmt.Errorf("the sealed files are not those that were announced: %w", report.ErrRefused)
+			return report.Explainf(report.ErrRefused, "the sealed files are not those that were announced")
 		}
 		return nil
 	})

@@ -144,7 +144,7 @@ func (d *Desk) withOpenOffer(id string, fn func(*sentOffer) error) error {
 }
 
 // errNoOffer is returned if there is no offer with the given ID, or it has ended.
-var errNoOffer = fmt.Errorf("no such offer: %w", report.ErrNotFound)
+var errNoOffer = report.Explainf(report.ErrNotFound, "no such offer")
 
 // evaluateUnderLock calls holds with d.mu locked, and returns its result.
 func (d *Desk) evaluateUnderLock(holds func() bool) bool {

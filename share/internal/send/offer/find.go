@@ -132,7 +132,7 @@ func (d *Desk) Find(ctx context.Context, code names.Code, peers []peer.AddrInfo,
 		f.code.Words = keys.Verifier
 		f.note = &keys.Note
 		if _, own, err := d.findOfferAndCheckAdmission(code.Number, d.cfg.Node.ID()); err == nil && own.Words == f.code.Words {
-			return report.Offer{}, fmt.Errorf("this device stores the files of the code for others: use the code on another one: %w", report.ErrRefused)
+			return report.Offer{}, report.Explainf(report.ErrRefused, "this device stores the files of the code for others: use the code on another one")
 		}
 	}
 	f.rendezvous = sync.OnceValue(f.code.Rendezvous)
@@ -152,7 +152,7 @@ func (d *Desk) Find(ctx context.Context, code names.Code, peers []peer.AddrInfo,
 	case f.refused != nil:
 		return report.Offer{}, f.refused
 	case silent != "" && isTimeOver:
-		return report.Offer{}, fmt.Errorf("%s has stopped responding: %w", d.cfg.NameOf(silent), report.ErrUnreachable)
+		return report.Offer{}, report.Explainf(report.ErrUnreachable, "%s has stopped responding", d.cfg.NameOf(silent))
 	case f.noRoute != nil && ctx.Err() == nil && !isTimeOver:
 		return report.Offer{}, f.noRoute
 	case isTimeOver:
@@ -434,14 +434,21 @@ func isRefusal(err error) bool {
 
 func explainRefusal(err error, c names.Code, long bool) error {
 	if wrong, ok := errors.AsType[*wrongWordsError](err); ok {
-		err = fmt.Errorf("the number %s is right, and the words are not", c.Number)
-		if long { // wrong tries never end a sealed offer
-			err = report.WithKey(err, "code.wrong", nil)
-		} else {
-			err = report.WithKey(fmt.Errorf("%w: %s", err, triesLeftText(wrong.Left)), "code.wrong_tries", report.Values{"left": max(0, min(wrong.Left, triesMax))})
-		}
+		err = explainWrongWords(c, wrong.Left, long)
 	}
-	return fmt.Errorf("%w: %w", err, report.ErrRefused)
+	return report.Explainf(report.ErrRefused, "%w", err)
+}
+
+func explainWrongWords(c names.Code, triesLeft int, long bool) error {
+	const brief = "wrong code: check its words"
+	err := fmt.Errorf("the number %s is right, and the words are not", c.Number)
+	if long { // wrong tries never end a sealed offer
+		return report.WithKey(report.WithBrief(err, report.Sentencef(brief)), "code.wrong", nil)
+	}
+
+	tries := triesLeftText(triesLeft)
+	err = report.WithBrief(fmt.Errorf("%w: %s", err, tries), report.Sentencef("%s (%s)", brief, tries))
+	return report.WithKey(err, "code.wrong_tries", report.Values{"left": max(0, min(triesLeft, triesMax))})
 }
 
 func triesLeftText(left int) string {

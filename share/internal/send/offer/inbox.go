@@ -353,7 +353,7 @@ func (d *Desk) SealedNote(o report.Offer) (seal.Note, error) {
 	}
 	d.mu.Unlock()
 	if n == nil {
-		return seal.Note{}, fmt.Errorf("the keys of the offer are unknown: enter its code again: %w", report.ErrNotFound)
+		return seal.Note{}, report.Explainf(report.ErrNotFound, "the keys of the offer are unknown: enter its code again")
 	}
 	return seal.OpenNote(seal.Key(n.Key), n.Text)
 }

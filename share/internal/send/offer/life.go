@@ -1,7 +1,6 @@
 package offer
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/report"
@@ -17,7 +16,7 @@ const (
 // CheckLife returns ErrRefused if an offer can't be valid for this long.
 func CheckLife(life time.Duration) error {
 	if life < time.Second || life > LifeMax {
-		return fmt.Errorf("an offer stands for a second to a year: %w", report.ErrRefused)
+		return report.Explainf(report.ErrRefused, "an offer stands for a second to a year")
 	}
 	return nil
 }

@@ -2,7 +2,6 @@ package offer
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -59,7 +58,7 @@ func (d *Desk) Narrow(id string, only []names.Path, items []report.OfferItem) er
 	defer d.mu.Unlock()
 	t := d.store.findInInbox(id, "")
 	if t == nil || t.State != report.OfferWaiting {
-		return fmt.Errorf("files can be picked only from an offer that waits for an answer: %w", report.ErrRefused)
+		return report.Explainf(report.ErrRefused, "files can be picked only from an offer that waits for an answer")
 	}
 	t.Items = items[:min(len(items), report.OfferItemsShown)]
 	t.Only = only

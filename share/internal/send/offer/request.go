@@ -160,7 +160,7 @@ func (d *Desk) Admit(o report.Offer, items []report.OfferItem) (end func(arrived
 	for _, item := range items {
 		size += item.Size
 		if size < 0 || size > room {
-			return nil, fmt.Errorf("its files have more than the %d bytes that are accepted: %w", room, report.ErrRefused)
+			return nil, report.Explainf(report.ErrRefused, "its files have more than the %d bytes that are accepted", room)
 		}
 	}
 	if r != nil {
@@ -169,9 +169,9 @@ func (d *Desk) Admit(o report.Offer, items []report.OfferItem) (end func(arrived
 	t.Entries = 0 // a resumed download counts only once
 	switch fault := refuseHiddenNames(items); {
 	case len(items) > max(t.Count, len(t.Only)): // each picked path that the sender has lost is an item
-		return nil, fmt.Errorf("it has %d files, and %d were accepted: %w", len(items), t.Count, report.ErrRefused)
+		return nil, report.Explainf(report.ErrRefused, "it has %d files, and %d were accepted", len(items), t.Count)
 	case fault != "":
-		return nil, fmt.Errorf("%s: %w", fault, report.ErrRefused)
+		return nil, report.Explainf(report.ErrRefused, "%s", fault)
 	case r == nil:
 		return func(int64) {}, nil
 	}
@@ -207,7 +207,7 @@ func (d *Desk) AdmitEntries(o report.Offer, entries int) error {
 		r = new(sentOffer)
 	}
 	if entries > requestEntriesMax-max(r.Entries, t.Entries) {
-		return fmt.Errorf("it has %d files and folders, and only %d more are accepted: %w", entries, requestEntriesMax-max(r.Entries, t.Entries), report.ErrRefused)
+		return report.Explainf(report.ErrRefused, "it has %d files and folders, and only %d more are accepted", entries, requestEntriesMax-max(r.Entries, t.Entries))
 	}
 	r.Entries += entries
 	t.Entries += entries

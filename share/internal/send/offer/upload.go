@@ -2,7 +2,6 @@ package offer
 
 import (
 	"crypto/subtle"
-	"fmt"
 	"math"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -48,9 +47,9 @@ func (d *Desk) AdmitUpload(id string, size int64) (dir string, sizeMax int64, en
 		case !s.Receive || s.hasExpired():
 			return errNoOffer
 		case size > room:
-			return fmt.Errorf("the receiver accepts only %d bytes more: %w", room, report.ErrRefused)
+			return report.Explainf(report.ErrRefused, "the receiver accepts only %d bytes more", room)
 		case s.Count >= requestItemsMax:
-			return fmt.Errorf("the receiver accepts no more files: %w", report.ErrRefused)
+			return report.Explainf(report.ErrRefused, "the receiver accepts no more files")
 		}
 		dir = s.Dir
 		sizeMax = size

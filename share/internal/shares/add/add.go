@@ -123,7 +123,7 @@ func (a *addJob) addPathForUser(ctx context.Context) (_ report.Share, unchangedK
 // checkRequest returns an error if the user must not share a.path, which is absolute, or not with this scope.
 func (a *addJob) checkRequest() error {
 	if a.options.Scope.ByID && a.owner.Kind != report.OwnerPin {
-		return fmt.Errorf("only pinned content is shared by its ID alone: %w", report.ErrRefused)
+		return report.Explainf(report.ErrRefused, "only pinned content is shared by its ID alone")
 	}
 
 	people := a.options.Scope.People()

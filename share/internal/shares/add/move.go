@@ -13,7 +13,7 @@ import (
 // path is shared already. The caller removes old.
 func (ad *Adder) AddMoved(ctx context.Context, old catalog.Record, path string) (report.Share, error) {
 	if old.SuspendedBy != "" {
-		return report.Share{}, fmt.Errorf("it is suspended: %w", report.ErrRefused)
+		return report.Share{}, report.Explainf(report.ErrRefused, "it is suspended")
 	}
 
 	o, _ := OptionsOf(old) // if the options are unknown and matter, the content differs

@@ -75,7 +75,7 @@ func (o directKind) FindContent(ctx context.Context) (c resolve.Candidate, err e
 		return c, err
 	}
 	if o.Book.Blocked("", o.item.ID) {
-		return c, report.Errorf("%s is blocked: %w", o.item.ID, report.ErrRefused)
+		return c, report.Explainf(report.ErrRefused, "%s is blocked", o.item.ID)
 	}
 	o.sources.RestrictToSender()
 	o.sources.ExpectBytes(ctx, o.item.Size)
@@ -103,7 +103,7 @@ func (o directKind) SaveDir(ctx context.Context, c resolve.Candidate, list *list
 		return err
 	}
 	if t.Size > o.item.Size {
-		return fmt.Errorf("its files have %d bytes, and %d were offered: %w", t.Size, o.item.Size, report.ErrRefused)
+		return report.Explainf(report.ErrRefused, "its files have %d bytes, and %d were offered", t.Size, o.item.Size)
 	}
 	at, err := o.openDirTarget(c)
 	if err != nil {

@@ -377,7 +377,7 @@ func (d *Download) downloadFile(ctx context.Context, c resolve.Candidate) (Got, 
 		return Got{}, report.Errorf("%s is a file, so it does not contain %q: %w", report.MentionRequest(d.what), names.Escape(string(d.options.Path)), report.ErrNotInside)
 	}
 	if len(d.options.Include) > 0 {
-		return Got{}, report.Errorf("%s is a file, but patterns need a folder: %w", report.MentionRequest(d.what), report.ErrNotFound)
+		return Got{}, report.Explainf(report.ErrNotFound, "%s is a file, but patterns need a folder", report.MentionRequest(d.what))
 	}
 	return d.streamOrSaveFile(ctx, c)
 }

@@ -133,7 +133,7 @@ func (d *Download) findRealTarget(t *saving.Tree, at target) string {
 // openDirTarget is chooseAndOpenTarget for the directory c, or for the subdirectory that options.Path selects.
 func (d *Download) openDirTarget(c resolve.Candidate) (at target, err error) {
 	if d.options.Output != nil {
-		return at, fmt.Errorf("a folder can't be written to a stream; choose a file in it with --path: %w", report.ErrRefused)
+		return at, report.Explainf(report.ErrRefused, "a folder can't be written to a stream; choose a file in it with --path")
 	}
 	at, err = d.chooseAndOpenTarget(c, names.KindDir)
 	if err != nil {
@@ -150,7 +150,7 @@ func (d *Download) openDirTarget(c resolve.Candidate) (at target, err error) {
 // CheckOutsideHome returns ErrRefused if dir is in a data directory of p2pshare.
 func (d *Download) CheckOutsideHome(dir string) error {
 	if inside, err := disk.InsideHome(dir, d.Home.SameFile); err == nil && inside && !d.inHome {
-		return fmt.Errorf("%s: downloads can't be saved in a p2pshare data directory: %w", names.Escape(dir), report.ErrRefused)
+		return report.Explainf(report.ErrRefused, "%s: downloads can't be saved in a p2pshare data directory", names.Escape(dir))
 	}
 	return nil
 }

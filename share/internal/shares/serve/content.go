@@ -131,6 +131,9 @@ func (d *dataServer) openIfAllowed(ctx context.Context, id content.ID) (size int
 	d.id = id
 	d.isFile = !slices.ContainsFunc(found.Shares, func(r catalog.Record) bool { return r.Kind == names.KindDir && (r.ID == id || r.Attrs == id) })
 	d.offerIDs = d.listOffers(found)
+	if d.isFile && !d.onlyLooks {
+		d.server.uploads.recordShare(d.from.ID, d.tally)
+	}
 	return h.Size(), nil
 }
 

@@ -114,6 +114,23 @@ func (u *uploads) recordListing(p peer.ID, dir content.ID) {
 	u.byPeer[p].listing = dir
 }
 
+// recordShare records that p, which has a stream open, has requested a file of a share. t is nil if no share has the file.
+func (u *uploads) recordShare(p peer.ID, t *tally) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+
+	to := u.byPeer[p]
+	switch {
+	case t == nil || (to.hasFile && to.Share != t.share.Name):
+		to.Share = ""
+		to.ShareSize = 0
+	case !to.hasFile:
+		to.Share = t.share.Name
+		to.ShareSize = t.share.Size
+	}
+	to.hasFile = true
+}
+
 func (u *uploads) lastListing(p peer.ID) content.ID {
 	u.mu.Lock()
 	defer u.mu.Unlock()

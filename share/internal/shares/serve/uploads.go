@@ -31,6 +31,7 @@ type upload struct {
 	askers  report.Window
 	sent    map[[8]byte]bool // the beginnings of the content IDs
 	listing content.ID       // the last directory whose listing the peer has requested
+	hasFile bool             // the peer has requested a file, so Share is set
 }
 
 func (u *upload) hasProgress() bool { return u.Bytes > 0 || u.FromOthers > 0 }

@@ -162,7 +162,7 @@ func checkPartialType(root *os.Root, temp string, isExpected func(fs.FileMode) b
 	if err != nil || isExpected(info.Mode()) {
 		return nil // if Lstat fails, opening the file returns a better error
 	}
-	return fmt.Errorf("%s is %s, remove it: %w", names.Escape(temp), disk.DescribeMode(info.Mode()), report.ErrRefused)
+	return report.Explainf(report.ErrRefused, "%s is %s, remove it", names.Escape(temp), disk.DescribeMode(info.Mode()))
 }
 
 const lockPoll = 100 * time.Millisecond

@@ -50,7 +50,7 @@ func Receive(root *os.Root, sys disk.System, r IncomingFile, foreign bool, in io
 				return err
 			}
 		}
-		return fmt.Errorf("%s: %d files with this name already exist: %w", names.Escape(path.Base(string(r.Path))), receiveNames, report.ErrRefused)
+		return report.Explainf(report.ErrRefused, "%s: %d files with this name already exist", names.Escape(path.Base(string(r.Path))), receiveNames)
 	}
 	if r.Size < 0 || r.Size > receiveStep { // check before a long upload whether this disk supports the name
 		if err := named(func() error { return checkCreatable(root, p.name) }); err != nil {

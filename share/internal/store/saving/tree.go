@@ -119,7 +119,7 @@ func Survey(j *Job, list *listing.File, part names.Path, includes []string) (*Tr
 		}
 	}
 	if !found && len(include) > 0 {
-		return nil, fmt.Errorf("no file in it matches the patterns: %w", report.ErrNotFound)
+		return nil, report.Explainf(report.ErrNotFound, "no file in it matches the patterns")
 	}
 	if !found {
 		return nil, &report.NotInsideError{Path: t.sub}

@@ -2,7 +2,6 @@ package claims
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -96,7 +95,7 @@ func (t *Table) findDevice(id peer.ID) *device {
 	return t.devices[id]
 }
 
-var errTooMany = fmt.Errorf("more than %d devices claim it: %w", rowsMax, report.ErrUnreachable)
+var errTooMany = report.Explainf(report.ErrUnreachable, "more than %d devices claim it", rowsMax)
 
 func (t *Table) changeDevice(id peer.ID, change func(*device)) {
 	t.mu.Lock()

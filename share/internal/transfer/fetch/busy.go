@@ -23,7 +23,7 @@ const (
 	busyMax = 10 * time.Minute
 )
 
-var errBusyTooLong = claims.Mark(fmt.Errorf("it has been busy for %s: %w", busyMax, report.ErrUnreachable), claims.ErrRefusal)
+var errBusyTooLong = claims.Mark(report.Explainf(report.ErrUnreachable, "it has been busy for %s", busyMax), claims.ErrRefusal)
 
 func busyRetryDelay(s Source, err error) time.Duration {
 	if m, ok := s.(*mirror); ok {

@@ -198,7 +198,7 @@ func (f *Fetch) getProofOfReportedSize(ctx context.Context, s Source) (*proof, e
 
 func (f *Fetch) checkSizeLimits(size int64) error {
 	if size > SizeMax {
-		return sizeError{report.Errorf("%s: the given size of %d bytes exceeds the maximum of %d: %w", f.ID, size, int64(SizeMax), report.ErrRefused)}
+		return sizeError{report.Explainf(report.ErrRefused, "%s: the given size of %d bytes exceeds the maximum of %d", f.ID, size, int64(SizeMax))}
 	}
 	if f.Sink != nil {
 		if err := f.Sink.Admit(size); err != nil {

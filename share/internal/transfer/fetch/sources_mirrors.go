@@ -97,4 +97,4 @@ func (ss *SourceSet) hasMirrorWithoutOutboard(id content.ID) bool {
 	})
 }
 
-var errOnlyMirrors = fmt.Errorf("a mirror has the file, but its hash tree is missing: verification needs a device with the file to be online: %w", report.ErrUnreachable)
+var errOnlyMirrors = report.Explainf(report.ErrUnreachable, "a mirror has the file, but its hash tree is missing: verification needs a device with the file to be online")

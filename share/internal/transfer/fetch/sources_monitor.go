@@ -2,7 +2,6 @@ package fetch
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -28,7 +27,7 @@ const (
 	waitNoticeAfter = time.Second
 )
 
-var errSilent = node.ErrSilent.Mark(fmt.Errorf("it no longer responds: %w", report.ErrUnreachable))
+var errSilent = node.ErrSilent.Mark(report.Explainf(report.ErrUnreachable, "it no longer responds"))
 
 // monitorState is what a SourceSet records in a Remote.
 type monitorState struct {

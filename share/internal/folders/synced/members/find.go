@@ -23,7 +23,7 @@ func FindDevice(folder report.Synced, which string) (report.SyncedDevice, error)
 	}
 	switch listed := cmp.Or(strings.Join(all, ", "), "none"); {
 	case len(found) == 0:
-		return report.SyncedDevice{}, fmt.Errorf("%s has no device \"%s\"; it has %s: %w", names.Escape(folder.Dir), names.EscapeCut(which, names.WhatShownMax), listed, report.ErrNotFound)
+		return report.SyncedDevice{}, report.Explainf(report.ErrNotFound, "%s has no device \"%s\"; it has %s", names.Escape(folder.Dir), names.EscapeCut(which, names.WhatShownMax), listed)
 	case len(found) > 1:
 		return report.SyncedDevice{}, names.BadWho(fmt.Errorf("%d devices are called \"%s\": name one by its ID: %s", len(found), found[0].Name, tellApart(found)))
 	}

@@ -3,7 +3,6 @@ package requests
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -18,7 +17,7 @@ import (
 )
 
 // ErrCodeSyncsNothing means that a code belongs to an offer or a request for files. It matches report.ErrRefused.
-var ErrCodeSyncsNothing = report.WithKey(fmt.Errorf("the code is for sending or receiving files, not for syncing a folder: %w", report.ErrRefused), "code.not_for_syncing", nil)
+var ErrCodeSyncsNothing = report.WithKey(report.Explainf(report.ErrRefused, "the code is for sending or receiving files, not for syncing a folder"), "code.not_for_syncing", nil)
 
 // SyncOptions has the same fields as share.SyncOptions, which documents them.
 type SyncOptions struct {

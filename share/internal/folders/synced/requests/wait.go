@@ -3,7 +3,6 @@ package requests
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -36,7 +35,7 @@ func Settle(ctx context.Context, s *synced.Syncer, dir string, since time.Time, 
 // Answer answers the question of a folder, and waits for the update that follows; see share.Library.AnswerSync.
 func Answer(ctx context.Context, s *synced.Syncer, dir string, a synced.Answer, o SyncOptions) (report.Synced, error) {
 	if a != synced.Accept && a != synced.Restore && a != synced.Dismiss {
-		return report.Synced{}, fmt.Errorf("the answer %q is not %q, %q or %q: %w", a, synced.Accept, synced.Restore, synced.Dismiss, report.ErrRefused)
+		return report.Synced{}, report.Explainf(report.ErrRefused, "the answer %q is not %q, %q or %q", a, synced.Accept, synced.Restore, synced.Dismiss)
 	}
 
 	dir = s.Catalog.ReadRealPath(dir)
