@@ -168,9 +168,7 @@ func TestPageShowsAllSharesOfADevice(t *testing.T) {
 	checkAllLooks(b, "shares-device")
 	downloadTicked(b)
 	awaitSavedFiles(t, ann.Dir, saved, "Course/week2/notes.txt", lectureName(1))
-	setScreen(b, 390, 844, true, "light")
-	awaitEndsOfNames(b, ".past h3 bdi", 1)
-	checkAllLooks(b, "shares-saved")
+	b.Await("one row for both shares", `[...document.querySelectorAll('.past h3')].map(e => e.textContent).join() === 'Course and 1 more'`)
 
 	// A later pick adds to the folder.
 	openPlace(b, "people")
@@ -179,6 +177,14 @@ func TestPageShowsAllSharesOfADevice(t *testing.T) {
 	tickBothSlides(b)
 	downloadTicked(b)
 	awaitSavedFiles(t, ann.Dir, saved, "Course/week [1]/slides.pdf", "Course/week2/notes.txt", "Course/week2/slides.pdf", lectureName(1))
+
+	openPlace(b, "people")
+	openShares(b, "ann", 71)
+	toggleTick(b, lectureName(2))
+	downloadTicked(b)
+	setScreen(b, 390, 844, true, "light")
+	awaitEndsOfNames(b, ".past h3 bdi", 1)
+	checkAllLooks(b, "shares-saved")
 	b.CheckNoProblems()
 
 	bob.RunPlain(t, "trust", annServes.ID(), "--as", "ann")
@@ -221,6 +227,7 @@ func TestOfferTakesTicksOfSeveralFolders(t *testing.T) {
 	tickBothSlides(b)
 	downloadTicked(b)
 	b.Await("the end of the download", `/2 of 5 files/.test(document.querySelector('.past')?.textContent)`)
+	b.Await("no warning", `document.querySelector('.past .result.good')?.textContent.startsWith('2 of 5 files') && !/Only/.test(document.body.innerText)`)
 
 	for _, file := range bothSlides {
 		lab.CheckSameFile(t, filepath.Join(ann.Dir, "Course", file), filepath.Join(saved, "Course", file))

@@ -37,10 +37,18 @@ type Activity struct {
 	// for an upload: bytes that were sent, before compression; more than the size if data was sent twice
 	Bytes   int64           `json:"bytes,omitempty"`
 	Changes ActivityChanges `json:"changes,omitzero"` // for a synced folder: what one device has changed on one day
-	Picked  OfferPick       `json:"picked,omitzero"`  // for a send: set if the receiver has chosen only a part; the outcome is about that part
+	Picked  OfferPick       `json:"picked,omitzero"`  // for a send or a receive: set if the receiver has chosen only a part; the outcome of a send is about that part
 	Tally   Tally           `json:"tally,omitzero"`   // for a send or a receive: the files that have arrived; left out: not counted
 	// for an upload: bytes that the device reports to have got from the other devices that downloaded the share
 	FromOthers int64 `json:"from_others,omitempty"`
+	// for a download: the downloads that were started together with it; left out: it was started alone
+	Batch Batch `json:"batch,omitzero"`
+}
+
+// Batch identifies the downloads that one action of the user has started. It is for p2pshare itself, and may change.
+type Batch struct {
+	ID    string `json:"id"`    // chosen by the client; at most 64 bytes
+	Count int    `json:"count"` // number of all its downloads
 }
 
 // ActivityItem is a file or directory in an Activity.

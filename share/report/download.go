@@ -37,6 +37,7 @@ type GetOptions = struct {
 	Command      string
 	RateMax      int64
 	NoActivity   bool
+	Batch        Batch
 	Sync         bool
 	Progress     func(Progress)
 	Resolved     func(names.Name, content.ID)

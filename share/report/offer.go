@@ -68,6 +68,9 @@ type Offer struct {
 	Holder peer.ID `json:"holder,omitempty"`
 	// only at the sender of a sealed offer: addresses at which web pages reach Holder; left out: they can't
 	HolderPages []string `json:"holder_pages,omitempty"`
+
+	// for an offer to this peer: the part that the user has chosen; left out: all of it
+	Picked OfferPick `json:"picked,omitzero"`
 }
 
 // OfferedFolder is the synced folder to which an offer invites.

@@ -58,10 +58,10 @@ func (s *Server) clearActivity(*http.Request, ClearActivityRequest) (api.Event, 
 
 // RemoveActivityRequest is the body of POST /activity/remove.
 type RemoveActivityRequest struct {
-	ID string `json:"id"` // ID of the row, from GET /activity
+	ID string `json:"id"` // ID of the row, or of a batch for all its rows, from GET /activity
 }
 
-// rowIDMax is the maximum length of the ID of a row.
+// rowIDMax is the maximum length of the ID of a row or a batch.
 const rowIDMax = 64
 
 // removeActivity answers POST /activity/remove.

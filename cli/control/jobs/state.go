@@ -344,6 +344,7 @@ func (t *transfer) describeTransfer() *Transfer {
 		line.SetAsideIn = t.asideIn
 	}
 	line.Tally = t.tally
+	line.Batch = t.req.Batch
 	return line
 }
 

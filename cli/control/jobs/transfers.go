@@ -32,6 +32,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/report"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -57,6 +58,8 @@ type GetRequest struct {
 	Detached bool     `json:"detached,omitempty"` // true: answer immediately, and download in the background, even if the peer restarts
 	// for an ID: the name that the user has seen, and under which it is saved; an invalid one is ignored
 	Name string `json:"name,omitempty" older:"omit"`
+	// the downloads that the user has started together with this one; it is repeated in GET /transfers and GET /activity
+	Batch report.Batch `json:"batch,omitzero" older:"omit"`
 	// ignored
 	MayBeCode bool `json:"may_be_code,omitempty" older:"omit"`
 	// true: nobody waits for the download, so it leaves most of a busy line to others
@@ -171,6 +174,8 @@ type Transfer struct {
 	SetAsideIn string `json:"set_aside_in,omitempty"`
 	// for an offer: the files that were saved when the last attempt ended; left out: not counted
 	Tally share.Tally `json:"tally,omitzero"`
+	// for a download: the batch from the request; left out: it was started alone
+	Batch report.Batch `json:"batch,omitzero"`
 }
 
 // serveDownloadRequest answers POST /transfers. A detached transfer continues after the request, in a goroutine of g,
@@ -305,6 +310,9 @@ func (s *Server) parseGetOptions(req GetRequest) (o share.GetOptions, err error)
 	if err := share.CheckIncludes(req.Include); err != nil {
 		return o, fault.Errorf(fault.Usage, "%s", fault.OneLine(err.Error()))
 	}
+	if len(req.Batch.ID) > rowIDMax {
+		return o, fault.Errorf(fault.Usage, "the id of the batch has %d bytes; at most %d are allowed", len(req.Batch.ID), rowIDMax)
+	}
 	for _, dir := range req.SeedFrom {
 		if !filepath.IsAbs(dir) {
 			return o, fault.Errorf(fault.Usage, "seed_from %s is not an absolute path", osfile.Quote(dir))
@@ -329,6 +337,7 @@ func (s *Server) parseGetOptions(req GetRequest) (o share.GetOptions, err error)
 		RateMax:      req.MaxDown,
 		Mirrors:      req.Mirrors,
 		AnyMirrors:   req.AnyMirrors,
+		Batch:        req.Batch,
 	}
 
 	o.Name, _ = share.ParseName(req.Name) // it comes from another device, so the user could not correct it

@@ -16,7 +16,7 @@ import { among, visible } from './text.js'
  *   peer?: string, petname?: string, alias?: string, browser?: string, mirror?: string, others?: number, here?: boolean,
  *   from_others?: number,
  *   items?: Item[], count: number, size: number, bytes?: number, text?: string, picked?: {count: number, of?: number, size: number},
- *   tally?: import('./tally.js').Tally}} Row
+ *   tally?: import('./tally.js').Tally, batch?: {id: string, count: number}}} Row
  */
 
 const thumbnailsMax = 4
@@ -85,7 +85,7 @@ function describePlace(row, { path, gone, changed, target }) {
 
 /** @type {(row: Row, item: Item) => string} describeMember says nothing about one of several files if it is as the user expects. */
 function describeMember(row, item) {
-  if (!item.path && row.action === 'receive') return t.activityOutcomes.failed
+  if (!item.path && isIncoming(row)) return t.activityOutcomes.failed
   if (!isInPlace(item)) return describePlace(row, item)
   return lastName(item.path) === item.name ? '' : t.savedAs(among(lastName(item.path)))
 }
@@ -99,7 +99,7 @@ async function showPhotos(row, first) {
 /** @type {(row: Row) => Promise<void>} */
 async function showAll(row) {
   const files = await listFiles(row)
-  const isCut = row.count > row.items.length && files.length <= row.items.length
+  const isCut = !row.batch && row.count > row.items.length && files.length <= row.items.length
   const path = folderOf(files[0].path)
   showFiles(title(row), files, isCut && button(t.wholeFolder, '', () => showFolder({ name: lastName(path), path })))
 }
@@ -109,9 +109,9 @@ async function showAll(row) {
  * them in their folder are taken for the others, if the sizes add up to that of the transfer.
  * @type {(row: Row) => Promise<Item[]>}
  */
-async function listFiles({ items, count, size }) {
+async function listFiles({ items, count, size, batch }) {
   const stored = items.filter(isInPlace)
-  if (count === items.length || stored.length < items.length) return stored
+  if (batch || count === items.length || stored.length < items.length) return stored
   const paths = items.map(item => item.path).sort()
   const entries = (await listLocal(folderOf(paths[0]))).sort((a, b) => a.path < b.path ? -1 : 1)
   const others = entries.filter(entry => entry.path > paths.at(-1)).slice(0, count - items.length)

@@ -11,7 +11,7 @@ import { findSite, messageBox, messageCopier } from './message.js'
 import { findSentFile, title } from './offers.js'
 import { findOnward, makeOnward } from './onward.js'
 import { chooseAgain, wasSentHere } from './send.js'
-import { describePart } from './tally.js'
+import { describePart, lacksFiles } from './tally.js'
 import { among, dayAndClock, hasName, isInvitation, petnames, shortPeer, size, visible, whoOrAnother } from './text.js'
 
 /** @import { Row } from './activity-files.js' */
@@ -104,7 +104,7 @@ const mayPoseAsContact = row => row.action === 'receive' && !!row.alias && !row.
 
 /** @type {(row: Row) => string} */
 function chooseLook(row) {
-  if (describePart(row)) return 'warn'
+  if (describePart(row)) return lacksFiles(row) ? 'warn' : 'good'
   if (row.outcome === 'done') return 'good'
   return row.outcome === 'left' || row.action === 'upload' ? '' : 'warn'
 }
@@ -163,7 +163,7 @@ export function describeResult(row) {
 
 /** @type {(row: Row) => string} The bytes of an upload can exceed the size, because a player reads parts twice. */
 export function describeAmount({ action, outcome, bytes = 0, size: total, picked }) {
-  if (picked) return t.ofTotal(size(picked.size), size(total))
+  if (picked && action === 'send') return t.ofTotal(size(picked.size), size(total))
   if (action === 'upload' && outcome !== 'done' && bytes < total) return t.ofTotal(size(bytes), size(total))
   return total ? size(total) : ''
 }

@@ -3,6 +3,7 @@
 import { makeRow } from './activity-row.js'
 import * as uploads from './activity-uploads.js'
 import { all, post, remove } from './api.js'
+import { mergeRows } from './batches.js'
 import { $, act, alarm, ask, h, keyed, setText, soon, tell } from './dom.js'
 import { moveMessagesToList } from './inbox.js'
 import { locale, t } from './lang.js'
@@ -31,10 +32,13 @@ const isOwnTransfer = row => ['send', 'receive', 'download'].includes(row.action
 const isListed = row => isOwnTransfer(row) || row.action === 'upload' && !row.items[0].path
 
 /** @type {(row: Row) => string} */
-const subjectOfRow = row => subjectOf({ offer: row.offer, name: row.action === 'download' ? row.items?.[0].name : undefined })
+const subjectOfRow = row => subjectOf({ offer: row.offer, batch: row.batch, name: row.action === 'download' ? row.items?.[0].name : undefined })
 
 /** @type {(row: Row) => boolean} A complete download of the same name is an earlier transfer. */
-const isStillRunning = row => isRunning(subjectOfRow(row)) && (!!row.offer || row.outcome !== 'done')
+const isStillRunning = row => isRunning(subjectOfRow(row)) && (!!row.offer || !!row.batch || row.outcome !== 'done')
+
+/** @type {(row: Row) => number} */
+const countComplete = row => row.batch ? row.tally.files : Number(['done', 'partial'].includes(row.outcome))
 
 /**
  * forgetCopies removes the paths of the temporary copies that the peer has sent. A later file of the same name gets the same path.
@@ -86,7 +90,7 @@ export async function load() {
   recentAfter ??= findNewestTime()
   const subjects = new Map()
   for (const row of rows) {
-    subjects.set(subjectOfRow(row), subjects.get(subjectOfRow(row)) || ['done', 'partial'].includes(row.outcome))
+    subjects.set(subjectOfRow(row), (subjects.get(subjectOfRow(row)) ?? 0) + countComplete(row))
   }
   setSaved(subjects)
   draw()
@@ -96,8 +100,11 @@ export async function load() {
 /** @type {() => Promise<Row[]>} loadEnough goes back until it has more rows for this list than are shown, or all. */
 async function loadEnough() {
   for (let limit = 2 * shownMax; ; limit *= 8) {
-    const loaded = await all('activity', { limit })
-    if (loaded.length < limit || loaded.filter(isListed).length > shownMax) return loaded
+    const records = await all('activity', { limit })
+    const loaded = mergeRows(records)
+    const listed = loaded.filter(isListed)
+    const mayLackRecords = listed.slice(0, shownMax).some(row => row.batch && row.items.length < row.count)
+    if (records.length < limit || (listed.length > shownMax && !mayLackRecords)) return loaded
   }
 }
 

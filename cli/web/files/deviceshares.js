@@ -6,7 +6,7 @@ import { follower, publisherOf } from './followed.js'
 import { elsewhere, opensInTab } from './here.js'
 import { t } from './lang.js'
 import { addressOf, describePicks, loadTree, showView, sourcesAt } from './pictures.js'
-import { get } from './transfers.js'
+import { getAll } from './transfers.js'
 import { withoutIsolation } from './visible.js'
 
 /** @import { Entry } from './folderview.js' */
@@ -39,9 +39,9 @@ export function showShares({ peer, neighbor }, name) {
     address: entry => isOpenedByBrowser(entry) ? locate(entry) : undefined,
     actions: folder => canFollow(folder) ? [follower(folder.name, () => folder.publisher)] : [],
     async download(entries) {
-      for (const [share, picks] of Map.groupBy(entries, shareOf)) {
-        await get({ what: share.id, name: share.name, peers: addrs, ...describePicks(picks, picks.includes(share)) })
-      }
+      const requests = [...Map.groupBy(entries, shareOf)]
+        .map(([share, picks]) => ({ what: share.id, name: share.name, peers: addrs, ...describePicks(picks, picks.includes(share)) }))
+      await getAll(requests)
       $('dialog').close()
     },
   })

@@ -46,7 +46,7 @@ export function moveMessagesToList() {
   const isListSeen = isShown('send') && !document.hidden && $('activity-off').hidden
   for (const o of offers.filter(o => o.text && !ended.has(o.id))) {
     if (isListSeen && !read.has(o.id)) showMessage(o)
-    if (isListSeen && isSaved(subjectOf({ offer: o.id }), true)) read.add(o.id)
+    if (isListSeen && isSaved(subjectOf({ offer: o.id }), 1)) read.add(o.id)
     const waits = o.state === 'waiting' && isOnlyMessage(o) && !read.has(o.id)
     if (isListSeen && waits && (petname(o.from) !== undefined || strangersMessagesLeft-- > 0)) confirmMessage(o).catch(alarm)
     if (!read.has(o.id) || o.state !== 'delivered') continue

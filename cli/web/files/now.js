@@ -1,10 +1,13 @@
 // Gives each transfer one row in the list of the first page. While a transfer runs, transfers.js or offers.js draws it.
 // When it has ended, the row that the peer has saved takes its place, and activity.js draws that. Both have the same subject.
 
-/** @type {(transfer: {offer?: string, name?: string}) => string} */
-export const subjectOf = ({ offer, name }) => offer ? 'offer ' + offer : 'name ' + name
+/** @type {(transfer: {offer?: string, batch?: {id: string}, name?: string}) => string} */
+export function subjectOf({ offer, batch, name }) {
+  if (batch) return 'batch ' + batch.id
+  return offer ? 'offer ' + offer : 'name ' + name
+}
 
-/** @type {Map<string, boolean>} the subjects of the saved rows, and whether one of them is complete */
+/** @type {Map<string, number>} the subjects of the saved rows, and how many of their transfers are complete */
 let saved = new Map()
 /** @type {{open: Set<string>, recent: Set<string>, redraw: () => void}[]} */
 const lists = []
@@ -22,8 +25,11 @@ export function setSaved(subjects) {
   for (const list of lists) list.redraw()
 }
 
-/** @type {(subject: string, mustBeComplete: boolean) => boolean} */
-export const isSaved = (subject, mustBeComplete) => mustBeComplete ? !!saved.get(subject) : saved.has(subject)
+/** @type {(subject: string) => number} */
+export const countSaved = subject => saved.get(subject) ?? 0
+
+/** @type {(subject: string, complete: number) => boolean} isSaved reports whether a subject has a row with so many complete transfers. */
+export const isSaved = (subject, complete) => saved.has(subject) && countSaved(subject) >= complete
 
 /** @type {(subject: string) => boolean} */
 export const isRunning = subject => lists.some(list => list.open.has(subject))
@@ -31,7 +37,7 @@ export const isRunning = subject => lists.some(list => list.open.has(subject))
 /**
  * runningList returns the functions that select and remove the rows of one kind of transfer. A transfer that ends
  * while the page is open stays until its saved row is loaded. If the peer saves no rows, it stays until it is removed.
- * @param {(item: any) => {subject: string, isOpen: boolean, isComplete: boolean}} describe
+ * @param {(item: any) => {subject: string, isOpen: boolean, complete: number}} describe
  * @param {() => void} redraw
  * @returns {{select: (items: any[]) => any[], remove: (id: string) => void}}
  */
@@ -44,10 +50,10 @@ export function runningList(describe, redraw) {
       const openBefore = [...list.open].join()
       list.open.clear()
       for (const item of items) {
-        const { subject, isOpen, isComplete } = describe(item)
+        const { subject, isOpen, complete } = describe(item)
         if (isOpen || known && !known.has(item.id)) list.recent.add(item.id)
         if (isOpen) list.open.add(subject)
-        else if (isSaved(subject, isComplete)) list.recent.delete(item.id)
+        else if (isSaved(subject, complete)) list.recent.delete(item.id)
       }
       known = new Set(items.map(item => item.id))
       if ([...list.open].join() !== openBefore) past.redraw()

@@ -10,7 +10,7 @@ import { runningList, subjectOf } from './now.js'
 import { thumbnail } from './pictures.js'
 import { isShown } from './places.js'
 import { makeQRButton } from './qr.js'
-import { describePart } from './tally.js'
+import { describePart, lacksFiles } from './tally.js'
 import { isInvitation, rate, setAlias, size, span, visible, who, whoOrAnother } from './text.js'
 import { describeUses, hasNoLimit, makeLimitLifter } from './uses.js'
 import { saidIn } from './words.js'
@@ -71,7 +71,7 @@ export function moving({ transfers }) {
 }
 
 const isOpen = o => o.state === 'waiting' || o.state === 'accepted'
-const list = runningList(o => ({ subject: subjectOf({ offer: o.id }), isOpen: isOpen(o) || o.state === 'left', isComplete: false }), () => told && draw())
+const list = runningList(o => ({ subject: subjectOf({ offer: o.id }), isOpen: isOpen(o) || o.state === 'left', complete: 0 }), () => told && draw())
 
 function draw() {
   pages($('offers'), list.select(offers), o => o.id, makeRow, '', draw, 5)
@@ -110,6 +110,12 @@ function listParts(o) {
   return !parts.length && describePart(o) && (isAhead || hasUnknownReceivers) ? [describePart(o)] : parts
 }
 
+/** @type {(o: any) => boolean} hasGaps reports whether files are missing that no receiver has left out deliberately. */
+function hasGaps(o) {
+  const partial = (o.takers ?? []).filter(describePart)
+  return partial.length ? partial.some(lacksFiles) : listParts(o).length > 0
+}
+
 const ends = { delivered: t.delivered, declined: t.declined, expired: t.expired, locked: t.lockedOffer, ended: t.activityOutcomes.stopped, left: t.leftThere }
 
 function makeRow(o) {
@@ -140,7 +146,7 @@ function makeRow(o) {
       const [status, ...details] = [...states, ...listTerms(o, lasts)]
       setText(state, status)
       setText(terms, details.join('\n'))
-      state.className = o.state === 'locked' || o.problem || listParts(o).length || describeUnknownEnds(o) ? 'warn' : o.state === 'delivered' ? 'good' : ''
+      state.className = o.state === 'locked' || o.problem || hasGaps(o) || describeUnknownEnds(o) ? 'warn' : o.state === 'delivered' ? 'good' : ''
       cancel.hidden = !lasts
       cross.hidden = lasts
       lifter.update(o)

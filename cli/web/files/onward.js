@@ -14,8 +14,8 @@ let complete = []
 /** @param {Download[]} downloads */
 export function setDownloads(downloads) { complete = downloads.filter(one => one.state === 'done' && one.content) }
 
-/** @type {(row: {action: string, items?: {path?: string}[]}) => Download | undefined} */
-export const findOnward = row => complete.find(one => row.action === 'download' && one.path === row.items[0].path)
+/** @type {(row: {action: string, batch?: object, items?: {path?: string}[]}) => Download | undefined} The switch is for a single download. */
+export const findOnward = row => complete.find(one => row.action === 'download' && !row.batch && one.path === row.items[0].path)
 
 /** @type {(one: Download) => {element: HTMLElement, update: () => void}} */
 export function makeOnward(one) {

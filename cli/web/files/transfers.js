@@ -1,10 +1,12 @@
 // Lists downloads and uploads.
 
 import { removeFailure } from './activity.js'
-import { post, remove } from './api.js'
+import { all, post } from './api.js'
+import { makeBatch, mergeDownloads } from './batches.js'
 import { browseElsewhere } from './browse.js'
-import { $, alarm, ask, button, h, keyed, remover, setText, tell } from './dom.js'
-import { fileIcon } from './folderview-icon.js'
+import { $, alarm, ask, button, h, keyed, pages, remover, setText, tell } from './dom.js'
+import { makeFold } from './fold.js'
+import { fileIcon, makeName } from './folderview-icon.js'
 import { here, lastName, opener, revealer, setTarget } from './here.js'
 import { t } from './lang.js'
 import * as library from './library.js'
@@ -13,9 +15,11 @@ import { title as offerTitle } from './offers.js'
 import { setDownloads } from './onward.js'
 import { go, isShown } from './places.js'
 import { drawSources, nameSource } from './sources.js'
-import { describePart } from './tally.js'
+import { describePart, lacksFiles } from './tally.js'
 import { among, rate, size, span, visible, who, whoOrAnother } from './text.js'
 import { said } from './words.js'
+
+/** @import { Download } from './batches.js' */
 
 let searchFor
 
@@ -24,18 +28,56 @@ export function onSearch(f) { searchFor = f }
 
 // get starts a download in the background, and shows it. name is the name to show until the real one is
 // known. A bare ID is saved under it, because several shares may have the same bytes. dir is the folder in which it is saved.
-export async function get({ name = undefined, dir = here.folder, ...request }) {
-  if (!here.folder) throw new Error(t.noFolderToSave)
+export async function get(request) {
   makeRoom()
-  const named = /^b3:[0-9a-f]+$/.test(request.what) && { name }
-  const accepted = await post('transfers', { ...request, ...named, dir, detached: true, ...(!$('pass-on').checked && { no_serve: true }) })
-  called.set(accepted.id, name ?? linked(request.what))
+  const accepted = await requestDownload(request)
   if (accepted.note) tell(t.unverifiedShortcut)
   go('send')
   draw()
   const early = down?.find(one => one.id === accepted.id) // the event may come before the answer
   if (early && isUnknownName(early)) await searchInstead(early)
   if (early && isOfferSeen(early)) await takeOffer(early)
+}
+
+/** @type {(request: Record<string, any>) => Promise<{id: string, note?: string}>} */
+async function requestDownload({ name = undefined, dir = here.folder, ...request }) {
+  if (!here.folder) throw new Error(t.noFolderToSave)
+  const named = /^b3:[0-9a-f]+$/.test(request.what) && { name }
+  const accepted = await post('transfers', { ...request, ...named, dir, detached: true, ...(!$('pass-on').checked && { no_serve: true }) })
+  called.set(accepted.id, name ?? linked(request.what))
+  return accepted
+}
+
+/** @type {Map<string, {requested: Promise<string>, lastID?: string}>} this tab's batches whose last download is not listed yet */
+const starting = new Map()
+
+/**
+ * getAll is like get for the downloads of one action, which share a row.
+ * @param {{what: string, name: string}[]} requests
+ * @returns {Promise<void>}
+ */
+export async function getAll(requests) {
+  if (requests.length === 1) return get(requests[0])
+  makeRoom()
+
+  const batch = makeBatch(requests.length)
+  const start = { requested: requestEach(requests.map(request => ({ ...request, batch }))), lastID: undefined }
+  starting.set(batch.id, start)
+  called.set(batch.id, '')
+  try {
+    start.lastID = await start.requested
+    go('send')
+  } finally {
+    if (!start.lastID) starting.delete(batch.id)
+    drawAndAnnounce()
+  }
+}
+
+/** @type {(requests: object[]) => Promise<string>} requestEach returns the ID of the last download. */
+async function requestEach(requests) {
+  let accepted
+  for (const request of requests) accepted = await requestDownload(request)
+  return accepted.id
 }
 
 const called = new Map() // names of the downloads that were started in this tab, by ID
@@ -71,6 +113,7 @@ const linked = what => !/p2pshare:|:\/\//i.test(what) ? what : what.match(/(?:p2
 const seen = new Map() // last known state of each download
 
 let down // downloads, newest first
+let isCut = false // the peer has more downloads than it lists
 let accepted = [] // offers of files to this device
 
 // offerOf returns the offer of a download, if it is still known.
@@ -82,13 +125,16 @@ const wasSentAgain = one => !!one.offer && down.some(other => other.offer && oth
 const list = runningList(one => ({
   subject: subjectOf(one),
   isOpen: one.state === 'failed' ? !wasSentAgain(one) : one.state !== 'done', // a failed download has buttons that help
-  isComplete: one.state === 'done',
+  complete: one.members ? one.tally.files : Number(one.state === 'done'),
 }), draw)
+
+/** @type {() => Download[]} listActions returns the single downloads and the batches. */
+const listActions = () => mergeDownloads(down, batch => starting.has(batch.id))
 
 // draw lists the downloads that run, have failed, or have just ended.
 function draw() {
   if (!down) return
-  keyed($('down'), list.select(down), one => one.id, makeDown)
+  keyed($('down'), list.select(listActions()), one => one.id, one => one.members ? makeBatchRow(one) : makeDown(one))
 }
 
 export function updateOffers({ offers }) {
@@ -96,32 +142,181 @@ export function updateOffers({ offers }) {
   draw()
 }
 
-export function update({ transfers }) {
+export function update({ transfers, more = 0 }) {
   down = transfers.filter(one => one.direction === 'down').reverse()
+  isCut = more > 0
   setDownloads(down)
   const up = transfers.filter(one => one.direction === 'up')
-  draw()
   $('uploads').hidden = !up.length
   keyed($('up'), up, one => one.peer + (one.content ?? ''), makeUp)
-  const moving = down.filter(one => one.state === 'running').length
+  drawAndAnnounce()
+}
+
+/** drawAndAnnounce draws the downloads, and reacts to those that have just ended. */
+function drawAndAnnounce() {
+  if (!down) return
+  for (const [id, { lastID }] of starting) {
+    const isListed = down.some(one => one.id === lastID)
+    if (lastID && (isListed || isCut)) starting.delete(id)
+  }
+  draw()
+
+  const actions = listActions()
+  const moving = actions.filter(one => one.state === 'running').length
   $('moving').hidden = !moving
   setText($('moving'), moving ? String(moving) : '')
   $('moving').setAttribute('aria-label', moving ? t.comingNow(moving) : '')
-  for (const one of down) {
+
+  for (const one of actions) {
     const before = seen.get(one.id)
     const ended = before !== one.state && (before || called.has(one.id))
-    if (ended && one.state === 'done') tell(describeArrival(one))
+    const wasCancelled = one.members && lacksFiles(one)
+    if (ended && one.state === 'done' && !wasCancelled) tell(describeArrival(one))
     if (ended && called.has(one.id) && isShown('send') && isUnknownName(one)) searchInstead(one).catch(alarm)
     if (ended && called.has(one.id) && isOfferSeen(one)) takeOffer(one).catch(alarm)
-    else if (ended && one.state === 'failed' && !isShown('send')) tell(t.didNotCome(title(one), said(one.error)))
+    else if (ended && one.state === 'failed' && !isShown('send')) tell(describeFailure(one))
     seen.set(one.id, one.state)
   }
 }
 
-const title = one => offerOf(one) ? offerTitle(offerOf(one)) : visible(one.name || called.get(one.id) || one.what || one.content || t.unknown)
+/** @type {(one: any) => string} */
+function title(one) {
+  if (one.members) return t.andMore(title(one.members[0]), one.batch.count - 1)
+  return offerOf(one) ? offerTitle(offerOf(one)) : visible(one.name || called.get(one.id) || one.what || one.content || t.unknown)
+}
+
+/** @type {(one: any) => any} withPick adds the part that the user has chosen from an offer. */
+const withPick = one => ({ ...one, picked: one.state === 'done' ? offerOf(one)?.picked : undefined })
 
 /** @type {(one: any) => string} */
-const describeArrival = one => describePart(one) ? title(one) + ': ' + describePart(one) : t.isHere(title(one))
+const describeArrival = one => describePart(one) ? title(one) + ': ' + describePart(withPick(one)) : t.isHere(title(one))
+
+/** @type {(one: any) => string} */
+const describeFailure = one => one.members ? describeArrival(one) : t.didNotCome(title(one), said(one.error))
+
+/** @type {(one: Download) => boolean} */
+const isLive = one => one.state === 'running' || one.state === 'paused'
+
+/** @type {(one: Download) => boolean} losesData reports whether removing a row stops a download, or deletes a part of one. */
+const losesData = one => isLive(one) || (one.members ?? [one]).some(member => member.state === 'failed' && member.done > 0)
+
+/** @type {(one: Download) => Promise<boolean>} */
+function askToDelete(one) {
+  if (isLive(one)) return ask(t.cancelAsk(title(one)), t.cancelMeans, t.cancelYes, undefined, t.cancelNo)
+  const unfinished = (one.members ?? [one]).filter(member => member.state === 'failed')
+  const name = unfinished.length > 1 ? t.andMore(title(unfinished[0]), unfinished.length - 1) : title(unfinished[0])
+  return ask(t.deletePartAsk(name), t.cancelMeans, t.deletePartYes, undefined, t.deletePartNo)
+}
+
+/**
+ * changeBatch posts an operation for each download of a batch that it suits. The last ones come first, so that no
+ * waiting download starts in the place of a stopped one.
+ * @param {string} id of the batch
+ * @param {string} op
+ * @param {(one: Download) => object | false} describe returns the further fields of the request, or false to skip a download
+ * @returns {Promise<number>} how many downloads it has changed
+ */
+async function changeBatch(id, op, describe) {
+  await starting.get(id)?.requested.catch(() => {}) // getAll reports that error
+  const members = (await all('transfers')).filter(one => one.batch?.id === id && describe(one))
+
+  for (const one of members.reverse()) {
+    await post('transfers/' + op, { id: one.id, ...describe(one) }).catch(error => {
+      const hasEnded = op !== 'again' && ['usage', 'not_found'].includes(error.reason)
+      if (!hasEnded) throw error
+    })
+  }
+  return members.length
+}
+
+const membersMax = 3 // more would push the other rows off the screen
+
+/**
+ * makeBatchRow returns the row of a batch. Its buttons act on all downloads, and it opens to show the unfinished ones.
+ * @param {Download} one
+ * @returns {{element: HTMLElement, update: (one: Download) => void}}
+ */
+function makeBatchRow(one) {
+  const heading = h('h3')
+  const result = h('p', { role: 'status' })
+  const bar = h('progress', { max: one.batch.count })
+  const meta = h('p', { class: 'meta' })
+  const members = h('ul', { class: 'inner', 'aria-label': title(one) })
+
+  const pause = button('', '', () => changeBatch(one.id, one.state === 'paused' ? 'resume' : 'pause', member => isLive(member) && {}))
+  const cancel = button(t.cancel, '', end)
+  const cross = remover('', end)
+  const again = ways.filter(way => way.suitsBatch).map(way => {
+    const fits = member => !!member.again && way.fits(member, member.error.kind)
+    const element = button(way.text(one), '', async () => {
+      const how = await way.how(one)
+      if (how) await changeBatch(one.id, 'again', member => fits(member) && how)
+    })
+    return { element, fits }
+  })
+
+  const buttons = [pause, ...again.map(way => way.element), cancel]
+  const fold = makeFold(title(one), [h('div', { class: 'text' }, heading, result, bar, meta), h('div', { class: 'acts' }, buttons)])
+  fold.toggle.append(fileIcon({ kind: 'dir' }))
+  fold.body.append(members)
+  const element = h('li', {}, fold.head, fold.body, cross)
+
+  async function end() {
+    const loses = losesData(one)
+    if (loses && !await askToDelete(one)) return
+
+    const cancelled = await changeBatch(one.id, 'cancel', member => member.state !== 'done' && { remove: true })
+    starting.delete(one.id)
+    list.remove(one.id)
+    if (loses && cancelled) tell(t.unfinishedDeleted)
+  }
+
+  function drawMembers() {
+    const { failed = [], running = [], paused = [] } = Object.groupBy(one.members, member => member.state)
+    pages(members, [...failed, ...running, ...paused], member => member.id, makeDown, '', drawMembers, membersMax)
+  }
+
+  return {
+    element,
+    update(now) {
+      one = now
+      if (one.state === 'failed' && !element.matches('.failed')) fold.setOpen(true)
+      element.className = 'batch ' + one.state
+      keyed(heading, [title(one)], name => name, name => ({ element: makeName(name) }))
+      drawMembers()
+
+      result.hidden = isLive(one)
+      result.className = lacksFiles(one) ? 'warn' : 'good'
+      setText(result, describePart(one) || t.receivedFrom(''))
+      bar.hidden = meta.hidden = !isLive(one)
+      bar.value = one.tally.files + one.members.filter(isLive).reduce((sum, { done, total }) => sum + (total && done / total), 0)
+      bar.setAttribute('aria-label', title(one))
+      setText(meta, describeBatch(one))
+
+      setText(pause, one.state === 'paused' ? t.resume : t.pause)
+      pause.hidden = cancel.hidden = !isLive(one)
+      cross.hidden = isLive(one)
+      for (const way of again) way.element.hidden = isLive(one) || !one.members.some(way.fits)
+      for (const button of buttons) button.setAttribute('aria-label', t.onThing(button.textContent, title(one)))
+      cross.setAttribute('aria-label', t.onThing(t.remove, title(one)))
+    },
+  }
+}
+
+/** @type {(one: Download) => string} describeBatch gives the progress of a batch that runs or is paused. */
+function describeBatch({ state, members, tally }) {
+  const failed = members.filter(member => member.state === 'failed').length
+  const speed = members.reduce((sum, member) => sum + member.rate, 0)
+  const running = members.filter(member => member.state === 'running')
+  const isStuck = running.length > 0 && running.every(member => member.phase !== 'fetching')
+
+  return [
+    state === 'paused' ? t.pausedAt(tally.files, tally.of) : t.itemsReceived(tally.files, tally.of),
+    failed && t.itemsFailed(failed),
+    speed && rate(speed),
+    isStuck && running.filter(member => member.phase === 'waiting').map(describe)[0],
+  ].filter(Boolean).join(' · ')
+}
 
 function makeDown(one) {
   const name = h('bdi')
@@ -137,10 +332,10 @@ function makeDown(one) {
   const change = (op, how) => post('transfers/' + op, { id: one.id, ...how })
   const pause = button(t.pause, '', () => change(one.state === 'paused' ? 'resume' : 'pause'))
   const end = async () => {
-    const loses = one.state === 'running' || one.state === 'paused' || one.state === 'failed' && one.done > 0
-    if (loses && !await ask(t.cancelAsk(title(one)), t.cancelMeans, t.cancelYes, undefined, t.cancelNo)) return
+    const loses = losesData(one)
+    if (loses && !await askToDelete(one)) return
     if (loses && down.find(now => now.id === one.id)?.state === 'done') return tell(describeArrival(one)) // it has arrived during the question
-    if (one.state === 'failed') await removeFailure(subjectOf(one))
+    if (one.state === 'failed' && !one.batch) await removeFailure(subjectOf(one))
     await change('cancel', one.state !== 'done' && { remove: true })
     if (loses) tell(t.nothingLeftOf(title(one)))
   }
@@ -161,12 +356,12 @@ function makeDown(one) {
     update(now) {
       if (now.state !== one.state) pause.removeAttribute('aria-busy') // this is the response to the click
       one = now
-      const live = one.state === 'running' || one.state === 'paused'
+      const live = isLive(one)
       setText(name, title(one))
       element.className = one.state
-      const part = describePart(one)
+      const part = describePart(withPick(one))
       setText(result, part || t.receivedFrom(''))
-      result.className = part ? 'warn' : 'good'
+      result.className = lacksFiles(withPick(one)) ? 'warn' : 'good'
       result.hidden = one.state !== 'done' && !part
       bar.hidden = !live
       bar.setAttribute('aria-label', title(one))
@@ -228,7 +423,7 @@ async function searchInstead(one) {
 // ways lists the buttons for a failed download, with the errors for which they are shown.
 const inTheWay = ['exists', 'in_the_way']
 const elsewhere = ['no_space', 'too_large_for_disk', 'read_only', 'disk_fails', 'not_mounted', 'no_permission', 'no_such_path']
-/** @type {{text: (one: any) => string, fits: (one: any, kind: string) => boolean, how: (one: any) => any}[]} */
+/** @type {{text: (one: any) => string, fits: (one: any, kind: string) => boolean, how: (one: any) => any, suitsBatch?: boolean}[]} */
 const ways = [{
   text: () => t.searchInstead,
   fits: isUnknownName,
@@ -248,10 +443,12 @@ const ways = [{
     const dir = await browseElsewhere(title(one))
     return dir && { dir }
   },
+  suitsBatch: true,
 }, {
   text: () => t.tryAgain,
   fits: (one, kind) => !inTheWay.includes(kind),
   how: () => ({}),
+  suitsBatch: true,
 }]
 
 /**

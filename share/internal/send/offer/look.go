@@ -65,6 +65,7 @@ func (d *Desk) Narrow(id string, only []names.Path, items []report.OfferItem) er
 	t.Count = len(items)
 	t.Size = SumSizes(items)
 	t.LinkedSize = SumLinkedSizes(items...)
+	t.Picked = t.describePick()
 	return d.saveOffers()
 }
 

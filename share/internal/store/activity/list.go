@@ -154,7 +154,7 @@ func (l *List) Clear() error {
 	return errors.Join(l.removeDamagedCopies(), l.replaceFile(l.newClearedHeader(), nil))
 }
 
-// Remove deletes one row, and returns its message. The row of a synced folder returns with the next change.
+// Remove deletes one row or the rows of one batch, and returns the message. The row of a synced folder returns with the next change.
 func (l *List) Remove(id string) (text string, _ error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -164,9 +164,10 @@ func (l *List) Remove(id string) (text string, _ error) {
 		return "", err
 	}
 	h := l.header
-	if i := slices.IndexFunc(rows, func(a report.Activity) bool { return a.ID == id }); i >= 0 {
+	isMeant := func(a report.Activity) bool { return a.ID == id || (a.Batch.ID != "" && a.Batch.ID == id) }
+	if i := slices.IndexFunc(rows, isMeant); i >= 0 {
 		text = rows[i].Text
-		rows = slices.Delete(rows, i, i+1)
+		rows = slices.DeleteFunc(rows, isMeant)
 	} else {
 		newest := h.Removed[max(0, len(h.Removed)+1-removalsMax):]
 		h.Removed = append(slices.Clone(newest), removal{id, time.Now().UTC()})

@@ -111,9 +111,15 @@ func HasChanged(item report.ActivityItem, now fs.FileInfo) bool {
 	return hasOtherSize || hasOtherTime
 }
 
-// DescribeDownload returns the row of a download. All attempts of one day have the same row.
+// DescribeDownload returns the row of a download. All attempts of one day have the same row. In a batch, all attempts
+// have the same row, on any day and in any place.
 func DescribeDownload(o report.GetOptions, got report.Got, err error) report.Activity {
 	a := newRow(report.ActivityDownload, err, got.ID.Hex(), string(got.Name), o.Dir, o.Target, string(o.Path), formatDay(time.Now()))
+	if o.Batch.ID != "" {
+		a.ID = makeID(a.Action, o.Batch.ID, got.ID.Hex(), string(cmp.Or(o.Name, got.Name)))
+		a.Batch = o.Batch
+	}
+
 	a.Items = []report.ActivityItem{describeSaved(got)}
 	a.Size = got.Size
 	if err != nil && a.Outcome != report.OutcomePartial {
@@ -165,6 +171,7 @@ func DescribeReceived(o report.Offer, saved []report.Got, err error) report.Acti
 	}
 	slices.SortFunc(a.Items, func(x, y report.ActivityItem) int { return cmp.Compare(x.Name, y.Name) })
 	if err == nil {
+		a.Picked = o.Picked
 		return a
 	}
 	a.Size = o.Size
