@@ -48,7 +48,7 @@ func TestBusyFirstPage(t *testing.T) {
 	ann.seesAtOnce("Accept")
 	ann.seesAtOnce("Choose files…")
 
-	album := ann.at("P100.jpg and 59 more")
+	album := ann.at("and 59 more")
 	album.unfold()
 	w.b.Await("four thumbnails", `document.querySelectorAll('.body:not([hidden]) .strip img').length === 4`)
 	album.press("⋯")

@@ -80,12 +80,12 @@ func TestNamesByKeyboard(t *testing.T) {
 	b.Await("no choice", `document.querySelector('#choices .none')`)
 
 	// Save and block a neighbor.
-	b.Enter(`[aria-label="Save as contact: Ann"]`)
+	chooseForDevice(b, "Ann", "Save as contact")
 	b.Await("the question", `document.activeElement.matches('dialog[open] input')`)
 	b.TypeText("ann")
 	b.Press("Enter")
 	b.Await("her name", `[...document.querySelectorAll('#people-list h3 bdi')].some(e => e.textContent === 'ann')`)
-	b.Enter(`[aria-label="Block Bob"]`)
+	chooseForDevice(b, "Bob", "Block")
 	confirmDialog(b)
 	b.Await("that he is blocked", `document.querySelector('#blocks [aria-label="Unblock Bob"]') && document.querySelectorAll('#people-list > li').length === 1`)
 	openPlace(b, "send")
@@ -95,9 +95,9 @@ func TestNamesByKeyboard(t *testing.T) {
 	checkAllLooks(b, "names")
 	b.Enter(`#blocks [aria-label^="Unblock"]`)
 	b.Await("nothing blocked", `document.getElementById('blocked').hidden`)
-	b.Enter(`[aria-label="Remove ann"]`)
+	chooseForDevice(b, "ann", "Remove")
 	confirmDialog(b)
-	b.Await("nobody trusted", `document.querySelector('[aria-label="Save as contact: Ann"]')`)
+	b.Await("nobody trusted", `document.querySelector(`+lab.QuoteJS(menuOf("Ann"))+`)?.closest('li').querySelector('.tag').hidden`)
 
 	// Block a file that was found.
 	openPlace(b, "send")
@@ -197,7 +197,7 @@ func TestGroupAndLinksByKeyboard(t *testing.T) {
 	if text, err := os.ReadFile(config); err != nil || !strings.Contains(string(text), "internet = true\n") || !strings.Contains(string(text), nobody) {
 		t.Errorf("the page has written %q (%v)", text, err)
 	}
-	b.Await("why the folder can't be changed", `document.getElementById('set-folder').disabled && /--folder/.test(document.querySelector('.lock').textContent)`)
+	b.Await("why the folder can't be changed", `document.getElementById('set-folder').disabled && /--folder/.test(document.querySelector('.item:has(#set-folder) .lock').textContent)`)
 	b.Enter("#technical summary")
 	b.Enter("#examine")
 	b.Await("findings", `document.querySelector('#findings .tag')`)

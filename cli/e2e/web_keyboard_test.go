@@ -102,7 +102,7 @@ func TestPageByKeyboard(t *testing.T) {
 	sharer.LimitUploads(t, "0")
 	b.TabTo(`#down [aria-label^="Resume"]`)
 	b.Press(" ")
-	b.Await("the end", `/Received/.test(document.querySelector('.past')?.textContent)`)
+	b.Await("the end", `/Received/.test(document.querySelector('.past')?.textContent) && !document.querySelector('#down li')`)
 	lab.CheckSameFile(t, film, filepath.Join(folder, "film.mkv"))
 	b.Enter(`.past .dots`)
 	b.Enter(`.past [aria-label^="Remove"]`)

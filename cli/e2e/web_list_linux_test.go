@@ -129,7 +129,7 @@ func (w *household) cancelSending(t *testing.T) {
 
 func (w *household) acceptOntoFullDisk(t *testing.T) {
 	w.ann.dropFiles("bob-pc", w.ann.write(t, 3e6, "big.iso"))
-	w.bob.at("sends you").choose("Save elsewhere…")
+	w.bob.at("big.iso").choose("Save elsewhere…")
 	w.bob.seesMatch("Choose “.?Tax") // the last answer
 	w.bob.pressAll("Computer", "Home folder", "Stick")
 	w.bob.sees("There is no other folder in it.")

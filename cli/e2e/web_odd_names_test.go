@@ -60,6 +60,7 @@ func TestPageShowsOddNames(t *testing.T) {
 	b.Run(`location.hash = 'lan'`)
 	b.Await("the neighbors", `document.querySelectorAll('#people-list > li').length === 2`)
 	b.Await("its number of shares", `/9 shares/.test(document.getElementById('people-list').textContent)`)
+	b.Enter(`#people-list .dots[aria-label*="gnp"]`)
 	b.Enter(`#people-list [aria-label^="See shares"][aria-label*="gnp"]`)
 	b.Await("all names", same("#dialog .fv li bdi"))
 	b.Await("its name", `document.getElementById('dialog-h').textContent === 'م\\u{202e}gnp.exe <b>'`)
@@ -73,6 +74,7 @@ func TestPageShowsOddNames(t *testing.T) {
 	checkAllLooks(b, "odd-network")
 
 	// The same applies to questions and messages.
+	b.Enter(`#people-list .dots[aria-label*="gnp"]`)
 	b.Run(`[...document.querySelectorAll('#people-list button')].find(e => e.textContent === 'Block' && e.getAttribute('aria-label').includes('gnp')).click()`)
 	b.Await("the question", `document.querySelector('dialog[open] h2')?.textContent === 'Block \u2068م\\u{202e}gnp.exe <b>\u2069?'`)
 	checkNamesAreText(b)

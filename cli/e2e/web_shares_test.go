@@ -18,13 +18,24 @@ func rowOf(name string) string {
 	return `[...document.querySelectorAll('div.fv li')].find(row => row.querySelector('bdi').textContent === ` + lab.QuoteJS(name) + `)`
 }
 
+// menuOf returns the selector of a device's button ⋯ under People.
+func menuOf(device string) string {
+	return `#people-list .dots[aria-label$=` + lab.QuoteJS(": "+device) + `]`
+}
+
+// chooseForDevice presses an entry in the menu of a device by keyboard.
+func chooseForDevice(b *lab.Chromium, device, entry string) {
+	b.T.Helper()
+	b.Enter(menuOf(device))
+	b.Enter(`.menu:popover-open [aria-label^=` + lab.QuoteJS(entry) + `]`)
+}
+
 // openShares opens the shares of a device by keyboard, as soon as People has counted them.
 func openShares(b *lab.Chromium, device string, count int) {
 	b.T.Helper()
-	button := `[aria-label=` + lab.QuoteJS("See shares: "+device) + `]`
-	card := `document.querySelector(` + lab.QuoteJS(button) + `)?.closest('li')`
+	card := `document.querySelector(` + lab.QuoteJS(menuOf(device)) + `)?.closest('li')`
 	b.Await("the number of shares", fmt.Sprintf(`/· %d shares?$/.test(%s?.querySelector('.meta').textContent)`, count, card))
-	b.Enter(button)
+	chooseForDevice(b, device, "See shares")
 	b.Await("all shares", fmt.Sprintf(`document.querySelectorAll('dialog[open] .fv li').length === %d`, count))
 }
 
@@ -119,12 +130,12 @@ func lectureName(n int) string {
 	return fmt.Sprintf("Distributed Systems 2026 - Lecture recording %02d.mkv", n)
 }
 
-// awaitEndsOfNames waits until so many names of lectures are cut, and their numbers are in sight all the same.
+// awaitEndsOfNames waits until so many names of lectures are cut between words, and their numbers are in sight all the same.
 func awaitEndsOfNames(b *lab.Chromium, selector string, count int) {
 	b.T.Helper()
 	b.Await("the ends of the names in "+selector, fmt.Sprintf(`[...document.querySelectorAll(%s)].filter(name => {
 		const [start, end] = name.children
-		return end && /\d\d\.mkv$/.test(end.textContent) && start.scrollWidth > start.clientWidth &&
+		return end && /^ \d\d\.mkv$/.test(end.textContent) && start.scrollHeight > start.clientHeight &&
 			end.getBoundingClientRect().right <= name.parentElement.getBoundingClientRect().right + 1
 	}).length === %d`, lab.QuoteJS(selector), count))
 }
@@ -191,7 +202,7 @@ func TestPageShowsAllSharesOfADevice(t *testing.T) {
 	ann.RunPlain(t, "stop")
 	openPlace(b, "people")
 	b.Await("that she has left", `/not nearby/.test(document.getElementById('people-list').textContent)`)
-	b.Enter(`[aria-label="See shares: ann"]`)
+	chooseForDevice(b, "ann", "See shares")
 	b.Await("why there is no list", `document.querySelector('.fv-problem')?.textContent.startsWith('This device does not answer.')`)
 }
 

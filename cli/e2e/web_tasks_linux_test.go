@@ -229,7 +229,7 @@ func (w *household) nameFriend(t *testing.T) {
 	w.bob.press("People")
 	words := w.bob.seesMatch(`^[a-z]+( [a-z]+){3}$`)
 	w.ann.press("People")
-	w.ann.at("bob-pc").press("Save as contact…")
+	w.ann.at("bob-pc").choose("Save as contact…")
 	w.ann.sees(words)
 	w.ann.readField("^bob-pc$")
 	w.ann.check("contact")
@@ -438,7 +438,7 @@ func (w *household) changeLanguage(t *testing.T) {
 
 func (w *household) block(*testing.T) {
 	w.ann.press("People")
-	w.ann.at("calls itself {}").press("Block")
+	w.ann.at("calls itself {}").choose("Block")
 	w.ann.sees("Nothing is received from*")
 	w.ann.press("Block")
 	w.ann.misses("Send…")

@@ -195,7 +195,9 @@ func (u *user) pressAll(english ...string) {
 // findShare opens the shares of the only other device, which must have one of this name.
 func (u *user) findShare(name string) {
 	u.b.T.Helper()
-	u.pressAll("People", "See shares")
+	u.press("People")
+	u.turn().Await("its number of shares", `/· \d/.test(document.querySelector('#people-list .meta')?.textContent)`)
+	u.choose("See shares")
 	u.sees(name)
 }
 
@@ -332,6 +334,7 @@ func (u *user) check(name string) {
 			saveScreenshot(b, name+"-"+l.name+"-"+u.habit.language)
 		}
 		checkLook(b, name, u.habit.appearance)
+		saveScreenshot(b, name+"-"+u.habit.name+"-"+u.habit.language)
 	}
 	if found := runAxe(b); found != "" {
 		b.T.Errorf("%s: axe-core finds:\n%s", name, found)

@@ -45,6 +45,12 @@ export function makeOpener(row) {
   return opener({ ...first, id: findFolderID(first) }, title(row))
 }
 
+/** @type {(row: Row) => HTMLElement | undefined} makeMainAction leads to the folder of a file that the browser would only save again. */
+export function makeMainAction(row) {
+  const opener = makeOpener(row)
+  return opener?.matches('.saves') ? makeRevealer(row) : opener
+}
+
 /** @type {(row: Row) => HTMLElement | undefined} */
 export function makeRevealer(row) {
   const first = row.items?.find(item => item.path && !item.gone)

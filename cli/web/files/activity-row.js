@@ -1,6 +1,6 @@
 // One row of the saved list of transfers: two lines, which open on a click, and a menu. Its names and texts come from other peers.
 
-import { describeFiles, findFolderID, isIncoming, isInPlace, makeIcon, makeNote, makeOpener, makeRevealer } from './activity-files.js'
+import { describeFiles, findFolderID, isIncoming, isInPlace, makeIcon, makeMainAction, makeNote, makeOpener, makeRevealer } from './activity-files.js'
 import { button, h, setChildren, setText } from './dom.js'
 import { makeFold, makeRowIcon } from './fold.js'
 import { makeName } from './folderview-icon.js'
@@ -43,8 +43,7 @@ export function makeRow(row, remove) {
   const text = h('div', { class: 'text' })
   const acts = h('div', { class: 'acts' })
   const menu = makeMenu(nameRow(row), () => [
-    !isIncoming(row) && makeOpener(row),
-    makeRevealer(row),
+    ...[makeOpener(row), makeRevealer(row)].filter(action => action?.textContent !== main?.textContent),
     makeSender(row, nameRow(row)),
     button(t.removeFromList, t.onThing(t.removeFromList, nameRow(row)), remove),
   ])
@@ -54,7 +53,7 @@ export function makeRow(row, remove) {
     else opened.delete(key)
     drawName()
   })
-  let onward, drawn
+  let main, onward, drawn
 
   function drawName() {
     const showsLink = opened.has(key) && !row.items
@@ -64,11 +63,11 @@ export function makeRow(row, remove) {
   function draw() {
     const message = messageOf(row)
     const copier = message && messageCopier(message)
-    const main = row.items ? isIncoming(row) && makeOpener(row) : copier
+    main = row.items ? isIncoming(row) && makeMainAction(row) : copier
     onward = findOnward(row) && makeOnward(findOnward(row))
     fold.toggle.replaceChildren(row.items ? makeIcon(row, row.items[0]) : makeRowIcon('message'))
     text.replaceChildren(
-      h('div', {}, h('h3', { class: 'title', tabindex: -1 }, row.items?.length === 1 ? makeName(nameRow(row)) : name), ' ', h('span', { class: 'meta' }, describeAmount(row))),
+      h('div', {}, h('h3', { class: 'title', tabindex: -1 }, row.items ? makeName(nameRow(row)) : name), ' ', h('span', { class: 'meta' }, describeAmount(row))),
       h('div', {}, h('p', { class: 'result ' + chooseLook(row) }, describeResult(row)), ' ', h('span', { class: 'meta hour' }, formatHour(row.time))))
     setChildren(acts, main, menu)
     setChildren(fold.body, message && messageBox(message), row.items && copier && h('p', { class: 'row' }, copier), ...describeFiles(row),

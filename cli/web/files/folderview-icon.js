@@ -55,15 +55,23 @@ export function make(name, properties, ...children) {
   return element
 }
 
-// A long name, and its last ten characters. Names that are written from right to left stay whole, because their parts would swap places.
-const longName = /^([^\u0590-\u08ff]{7,})(\P{M}[^\u0590-\u08ff]{9})$/u
+// The ways to split a long name into its start and its end, the best one first.
+const splits = [
+  /^(.{7,}?)([ _-].{4,11})$/u, // the last short words
+  /^(.{7,})([ _-][^ _-]{12,16})$/u, // the last word
+  /^(.{7,})(\P{M}.{9})$/u, // the last ten characters
+]
+
+const rightToLeft = /[\u0590-\u08ff]/ // such a name stays whole, because its parts would swap places
 
 /**
- * makeName returns the element for a visible name. Where it has only one line, the style cuts its middle and keeps its end.
+ * makeName returns the element for a visible name. Where it has only one line, the style cuts its middle, between words if
+ * possible, and keeps its end.
  * @type {(name: string) => HTMLElement}
  */
 export function makeName(name) {
-  const parts = longName.exec(name)?.slice(1) ?? [name]
+  const split = !rightToLeft.test(name) && splits.find(split => split.test(name))
+  const parts = split ? split.exec(name).slice(1) : [name]
   return make('bdi', { className: 'fv-name', title: name }, ...parts.map(part => make('span', {}, part)))
 }
 

@@ -6,6 +6,7 @@ import { areNeighborsKnown, devices } from './devices.js'
 import { showShares } from './deviceshares.js'
 import { $, act, button, h, pages, setText, showFilter } from './dom.js'
 import { t } from './lang.js'
+import { makeMenu } from './menu.js'
 import * as names from './names.js'
 import { chooseFor } from './send.js'
 import { accepted, visible, who } from './text.js'
@@ -39,17 +40,14 @@ function makeCard(device) {
   const tag = h('span', { class: 'tag ok' }, t.contact)
   const meta = h('p', { class: 'meta' })
   const called = () => device.name ? who(peer) : t.deviceCalled(who(peer))
-  const shares = button(t.seeShares, '', () => showShares(device, called()))
   const send = button(t.sendDots, '', () => chooseFor({ to: peer }))
-  const trust = button('', '', () => device.contact ? names.untrust(peer, called()) : names.trust(peer, called()))
-  const block = button(t.block, '', () => names.block(peer, called()))
+  const menu = makeMenu(called(), () => listActions(device, called()))
   const tick = h('input', { type: 'checkbox', onchange: act(() => names.setAccepting(peer, tick.checked).finally(draw)) })
   const accepts = h('label', { class: 'check' }, tick, t.acceptWithoutAsking)
   send.className = 'main'
-  block.className = 'plain'
   return {
-    element: h('li', { class: 'card' }, h('div', { class: 'item' }, avatar(peer),
-      h('div', { class: 'text' }, h('h3', {}, name, tag), meta), h('div', { class: 'acts' }, shares, send, trust, block)), accepts),
+    element: h('li', { class: 'card' }, h('div', { class: 'item device' }, avatar(peer),
+      h('div', { class: 'text' }, h('h3', {}, name, tag), meta), h('div', { class: 'acts' }, send, menu)), accepts),
     update(now) {
       device = now
       const n = device.neighbor
@@ -62,16 +60,29 @@ function makeCard(device) {
       accepts.title = tick.disabled ? t.lockedAtStart('inbox') : ''
       accepts.hidden = !device.contact && !tick.checked
       send.setAttribute('aria-label', t.onThing(t.sendDots, label))
-      setText(trust, device.contact ? t.remove : t.saveAsContact)
-      trust.className = device.contact ? 'plain' : ''
-      trust.setAttribute('aria-label', device.contact ? t.removeContact(label) : t.saveAsContactThing(label))
-      block.setAttribute('aria-label', t.blockThing(label))
+      menu.querySelector('.dots').setAttribute('aria-label', t.onThing(t.moreActions, label))
       const absence = areNeighborsKnown() ? t.notNearby : ''
       setText(meta, !n ? absence : [t.isNearby, n.name && n.name !== device.name && t.callsItself(visible(n.name)),
         n.problem ? saidIn(n, 'problem') : n.shares && t.shareCount(n.shares)].filter(Boolean).join(' · '))
       meta.classList.toggle('bad', !!n?.problem)
-      shares.setAttribute('aria-label', t.onThing(t.seeShares, label))
-      shares.hidden = !!n && !n.shares && !n.problem // only a neighbor reports that it has none
     },
   }
+}
+
+/**
+ * listActions returns the entries of a device's menu.
+ * @param {{peer: string, contact: boolean, neighbor?: {addrs: string[], shares?: number, problem?: string}}} device
+ * @param {string} name
+ * @returns {(HTMLElement | false)[]}
+ */
+function listActions(device, name) {
+  const { peer, contact, neighbor } = device
+  const mayShare = !neighbor || !!neighbor.shares || !!neighbor.problem // only a neighbor reports that it has none
+
+  return [
+    mayShare && button(t.seeShares, t.onThing(t.seeShares, name), () => showShares(device, name)),
+    !contact && button(t.saveAsContact, t.saveAsContactThing(name), () => names.trust(peer, name)),
+    contact && button(t.remove, t.removeContact(name), () => names.untrust(peer, name)),
+    button(t.block, t.blockThing(name), () => names.block(peer, name)),
+  ]
 }
