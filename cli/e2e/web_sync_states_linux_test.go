@@ -2,6 +2,8 @@ package e2e
 
 import (
 	"encoding/json"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -50,6 +52,8 @@ func TestPageShowsStatesOfSyncedFolders(t *testing.T) {
 			Lost: 1, LostPaths: []share.Path{hostileName}}), false, []string{"needs your attention", "Kept files", "Lost versions", "Clear this list"}, nil},
 		{"others", current(share.Synced{Devices: []share.SyncedDevice{{Name: "ann", Online: true, Current: true, Waits: true}}}), false,
 			[]string{"has changes that wait"}, []string{"has everything"}},
+		{"refusing", current(share.Synced{Devices: []share.SyncedDevice{{Name: "ann", Online: true, Failure: "no_permission"}}}), false,
+			[]string{"needs your attention", "can’t take changes: it may not write to its folder"}, nil},
 		{"resting", control.SyncedDir{Synced: share.Synced{State: share.FollowWaiting, Problem: "untranslated", Paused: true}}, false,
 			[]string{"Paused until you resume.", "Resume"}, []string{"needs your attention", "Add a device"}},
 		{"parts", current(share.Synced{Files: 1, Elsewhere: 2, Devices: []share.SyncedDevice{{Name: "ann", Online: true, Current: true, Partial: true}}}), true,
@@ -107,4 +111,34 @@ func TestPageShowsStatesOfSyncedFolders(t *testing.T) {
 		}
 	}
 	b.CheckNoProblems()
+}
+
+func TestPageSaysThatAnotherDeviceIsFull(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "takes a browser")
+	l := lab.NewNetwork(t)
+	ns := l.LAN(1)[0]
+	ann := newOwner(t, lab.StartChromiumIn(t, ns), habit{"en", laptop}, lab.NewLANPeer(t, ns), "ann-laptop")
+	nas := lab.NewLANPeer(t, ns)
+	disk := filepath.Join(nas.Dir, "disk")
+	l.Run("mount", "--mkdir", "-t", "tmpfs", "-o", "size=16m", "tmpfs", disk)
+	t.Cleanup(func() { l.Run("umount", "--lazy", disk) })
+	nas.Serve(t, "daemon", "--alias", "nas")
+
+	ann.write(t, 1000, "notes", "a.txt")
+	ann.pressAll("Sharing", "Synced", "Sync a folder…", "Home folder", "notes")
+	ann.sees("There is no other folder in it.")
+	ann.press("Choose “{}”")
+	nas.Must(t, "sync", ann.seesMatch(`^\d{4,6}(-[a-z]+){3}$`), filepath.Join(disk, "notes"))
+	ann.sees("up to date")
+
+	film := ann.write(t, 20*lab.MiB, "notes", "film.mp4")
+	ann.seesMatch(`disk is full`)
+	ann.check("sync-full")
+	ann.misses("up to date")
+	ann.b.Await("the cause as a warning", `[...document.querySelectorAll('#synced-list p.warn')].some(e => e.checkVisibility() && /nas.* disk is full/.test(e.innerText))`)
+
+	lab.NoError(t, os.Remove(film))
+	ann.sees("up to date")
+	ann.misses("needs your attention")
 }

@@ -156,6 +156,7 @@ function makeRow({ dir: path, name: given }) {
       setText(meta, [total && t.ofTotal(size(done), size(total)), t.files(dir.files), size(dir.size), elsewhere,
         dir.only_here && t.filesOnlyHere(dir.only_here), among(path)].filter(Boolean).join(' · '))
       setText(devices, summarizeDevices(dir))
+      devices.classList.toggle('warn', !dir.paused && dir.devices.some(isInTrouble))
       if (needsDetails(dir) && !neededDetails) showDetails(true) // only the user closes them
       neededDetails = needsDetails(dir)
       problem.className = blocked ? 'warn' : 'meta'
@@ -268,6 +269,8 @@ function makeDevice(device, path, folder) {
 
 const longAgo = 2 * 86400e3 // ms
 
+const failureTexts = { no_space: t.deviceIsFull, no_permission: t.deviceMayNotWrite }
+
 function describeDevice({ online, current, lacks, seen, problem, waits, asks, failure, reading, paused, partial, pausedHere, obstacle_key: key }) {
   const lastSeen = seen ? t.lastSeen(Date.now() - new Date(seen).getTime() > longAgo ? ago(seen) : clock(seen)) : ''
   if (pausedHere) return lastSeen // a paused folder does not know which devices are online
@@ -275,7 +278,7 @@ function describeDevice({ online, current, lacks, seen, problem, waits, asks, fa
   if (problem) return t.deviceRefuses
   if (reading) return t.online + ' · ' + t.deviceReading
   if (asks) return t.online + ' · ' + t.deviceAsks
-  if (failure) return t.online + ' · ' + (failure === 'no_space' ? t.deviceIsFull : t.deviceFails)
+  if (failure) return t.online + ' · ' + (failureTexts[failure] ?? t.deviceFails)
   if (waits) return t.online + ' · ' + t.deviceWaits
   if (online) return t.online + ' · ' + (!current ? t.catchingUp : partial ? t.hasChosenPart : t.hasEverything)
   return [t.offline, lacks && t.lacksChanges, lastSeen, key && said({ key })].filter(Boolean).join(' · ')
