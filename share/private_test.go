@@ -241,7 +241,7 @@ func TestPrivateStaysPrivate(t *testing.T) {
 	friend.add(t, public, AddOptions{Watch: true, Warn: func(s string) { warned = append(warned, s) }})
 	for _, name := range []names.Name{"whole.txt", "claimed.txt"} {
 		file := string(name)
-		if want := "left out " + file + ": it is for you only; to pass it on, add or send it separately"; !slices.Contains(warned, want) {
+		if want := "left out " + file + ": it is for you only; to pass it on, send it separately"; !slices.Contains(warned, want) {
 			t.Errorf("Add warned %q, want %q", warned, want)
 		}
 		if out := friend.lib.waysOut(t, name, ids[name], asks); len(out) > 0 {

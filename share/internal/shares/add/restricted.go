@@ -33,7 +33,7 @@ func (e *restrictedError) Error() string {
 	if e.who == "" {
 		return "an earlier release has left it out; to share it, add the folder again"
 	}
-	return fmt.Sprintf("it is for %s; to pass it on, add or send it separately", e.who)
+	return fmt.Sprintf("it is for %s; to pass it on, send it separately", e.who)
 }
 
 func (e *restrictedError) ProblemKey() string { return KeyRestricted }
