@@ -56,6 +56,8 @@ func TestPageShowsStatesOfSyncedFolders(t *testing.T) {
 			[]string{"needs your attention", "can’t take changes: it may not write to its folder"}, nil},
 		{"resting", control.SyncedDir{Synced: share.Synced{State: share.FollowWaiting, Problem: "untranslated", Paused: true}}, false,
 			[]string{"Paused until you resume.", "Resume"}, []string{"needs your attention", "Add a device"}},
+		{"excluding", current(share.Synced{Devices: []share.SyncedDevice{{Name: "ann", Online: true, Current: true, MayExclude: true}}}), true,
+			[]string{"has all that it does not leave out"}, []string{"has everything"}},
 		{"parts", current(share.Synced{Files: 1, Elsewhere: 2, Devices: []share.SyncedDevice{{Name: "ann", Online: true, Current: true, Partial: true}}}), true,
 			[]string{"keeps only a part", "{} ({}) elsewhere"}, []string{"has everything"}},
 		{"away", current(share.Synced{Devices: []share.SyncedDevice{{Name: "ann", Paused: true}}}), true, []string{"has paused this folder"}, []string{"offline"}},

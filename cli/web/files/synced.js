@@ -271,7 +271,7 @@ const longAgo = 2 * 86400e3 // ms
 
 const failureTexts = { no_space: t.deviceIsFull, no_permission: t.deviceMayNotWrite }
 
-function describeDevice({ online, current, lacks, seen, problem, waits, asks, failure, reading, paused, partial, pausedHere, obstacle_key: key }) {
+function describeDevice({ online, current, lacks, seen, problem, waits, asks, failure, reading, paused, partial, may_exclude: mayExclude, pausedHere, obstacle_key: key }) {
   const lastSeen = seen ? t.lastSeen(Date.now() - new Date(seen).getTime() > longAgo ? ago(seen) : clock(seen)) : ''
   if (pausedHere) return lastSeen // a paused folder does not know which devices are online
   if (paused) return [t.devicePaused, lacks && t.lacksChanges].filter(Boolean).join(' · ')
@@ -280,7 +280,9 @@ function describeDevice({ online, current, lacks, seen, problem, waits, asks, fa
   if (asks) return t.online + ' · ' + t.deviceAsks
   if (failure) return t.online + ' · ' + (failureTexts[failure] ?? t.deviceFails)
   if (waits) return t.online + ' · ' + t.deviceWaits
-  if (online) return t.online + ' · ' + (!current ? t.catchingUp : partial ? t.hasChosenPart : t.hasEverything)
+  if (online && !current) return t.online + ' · ' + t.catchingUp
+  if (online && partial) return t.online + ' · ' + t.hasChosenPart
+  if (online) return t.online + ' · ' + (mayExclude ? t.hasAllButExcluded : t.hasEverything)
   return [t.offline, lacks && t.lacksChanges, lastSeen, key && said({ key })].filter(Boolean).join(' · ')
 }
 
