@@ -253,7 +253,10 @@ func Searched(n *node.Node, r SearchReport) string {
 		return "asked " + Count(r.Asked, "device") + ", and nobody further away"
 	}
 	where := "the wider network"
-	if r.LAN {
+	switch {
+	case r.LAN && !hasWayOut(n) && !isEntry(n):
+		where = "the local network"
+	case r.LAN:
 		where = "the local and the wider network"
 	}
 	partial := ""
@@ -270,6 +273,9 @@ func hasSearchedFar(n *node.Node, r SearchReport) bool {
 	isDHTOfNeighbors := r.LAN && r.Announced == 0 && !hasWayOut(n) && n.Role() != node.RoleHelper
 	return r.DHT && !isDHTOfNeighbors
 }
+
+// isEntry reports whether other networks may have joined this peer.
+func isEntry(n *node.Node) bool { return n.Role() == node.RoleHelper || n.IsInWideDHT() }
 
 func hasWayOut(n *node.Node) bool { return n.BootstrapPeers() > 0 || n.HasIPFS() }
 

@@ -85,8 +85,7 @@ func NotFoundBy(n *node.Node, r SearchReport, absent node.Absent, unanswered []e
 	}
 
 	kind := ErrOnlyLocal
-	isEntry := n.Role() == node.RoleHelper || n.IsInWideDHT() // other networks have joined this peer
-	if hasWayOut(n) || (isEntry && hasSearchedFar(n, r)) {
+	if hasWayOut(n) || (isEntry(n) && hasSearchedFar(n, r)) {
 		kind = ErrNotFound
 	}
 

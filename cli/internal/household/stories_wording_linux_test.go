@@ -73,3 +73,16 @@ func TestSharerReadsWhichFolderAPartIsOf(t *testing.T) {
 		w.refute(w.awaitEnd(add), "0 of 1")
 	})
 }
+
+func TestSearchAmongNeighborsNamesNoWiderNetwork(t *testing.T) {
+	tellStory(t, func(w *world) {
+		ann, bob := w.addServer("ann"), w.addServer("bob")
+		w.expect(ann, exitDone, "add "+w.saveFile(ann, "film", makeNoise(5e6)))
+		w.expect(ann, exitDone, "limits --max-up 100KB")
+
+		get := w.begin(bob, nil, "get", "film")
+		time.Sleep(10 * time.Second)
+		w.expect(ann, exitDone, "rm film")
+		w.expectLine(w.awaitEnd(get), `asked the local network .* no device offers it to this one`)
+	})
+}
