@@ -113,6 +113,25 @@ func (w *watching) scanned(path string) {
 	}
 }
 
+func TestWatchSeesANewLineInAnIgnoreFileAbove(t *testing.T) {
+	t.Parallel()
+	top := t.TempDir()
+	dir := filepath.Join(top, "work", "docs")
+	sharetest.WriteFile(t, top, disk.IgnoreFile, "*.key\n")
+	sharetest.WriteFile(t, dir, "plan.txt", "plan")
+	sharetest.WriteFile(t, dir, "tax.txt", "tax")
+
+	o := AddOptions{Watch: true, OuterRules: true}
+	w := startWatching(t, openLibrary(t, Config{}))
+	addTo(t, w.Library, dir, o)
+	w.scanned(dir)
+
+	sharetest.WriteFile(t, top, disk.IgnoreFile, "*.key\ntax.txt\n")
+	if now, _, _ := w.becomes(dir, o); now.Files != 1 {
+		t.Errorf("the share has %d files, want 1", now.Files)
+	}
+}
+
 // Many edits, moves and deletions at the same time. In the end, the share has the content of the disk, and
 // files that were only moved were not read.
 func TestWatchFollowsAStorm(t *testing.T) {

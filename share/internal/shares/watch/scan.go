@@ -11,6 +11,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -58,6 +59,7 @@ func (w *Watcher) scanShare(ctx context.Context, r *root) {
 	e := &scanDirs{watcher: w, root: r, dirs: map[string]bool{}, sifted: len(r.in) == 0}
 	w.dirs.BeginTree(r.path)
 	e.watchDir(filepath.Dir(r.path)) // also watch the parent directory, because the share may be replaced or reappear there
+	e.watchRuleDirs()
 	result, err = w.Config.Scan(ctx, r.path, nil, e.watchDir)
 	if ctx.Err() != nil {
 		return
@@ -234,6 +236,33 @@ func (e *scanDirs) watchDir(dir string) {
 		e.root.overBudgetAt = time.Now()
 	default:
 		e.problem = err
+	}
+}
+
+// watchRuleDirs requests notifications for the directories between the share and the outermost place whose rules it has inherited.
+func (e *scanDirs) watchRuleDirs() {
+	w := e.watcher
+	record, ok, err := w.Catalog.ByPath(e.root.path)
+	if err != nil || !ok || record.Watch == nil {
+		return // the scan reports that
+	}
+
+	var dirs []string
+	for _, outer := range record.Watch.Inherited {
+		for _, local := range spelling.Locate(w.Catalog.Spellings.Find(outer.Dir), w.Catalog.Spellings.Find(e.root.path)) {
+			for at := local; at != "."; {
+				at = filepath.Dir(at)
+				dirs = append(dirs, filepath.Join(outer.Dir, at))
+			}
+		}
+	}
+
+	w.mu.Lock()
+	e.root.ruleDirs = dirs
+	w.mu.Unlock()
+
+	for _, dir := range dirs {
+		e.watchDir(dir)
 	}
 }
 

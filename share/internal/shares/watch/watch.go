@@ -117,7 +117,8 @@ type root struct {
 	err         error // of the last update
 	away        bool  // the share, or a part of it, is missing
 
-	written map[string]time.Time // see IsWritten
+	written  map[string]time.Time // see IsWritten
+	ruleDirs []string             // the directories above the share whose ignore files apply to it
 }
 
 // New returns a watcher that does nothing before Run.
@@ -335,6 +336,11 @@ func (w *Watcher) RecordChange(path string, what fsnotify.Op) {
 	now := time.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
+	if disk.IsIgnoreFile(filepath.Base(path)) {
+		w.markRulesChanged(filepath.Dir(path), now)
+	}
+
 	for dir := path; ; dir = filepath.Dir(dir) {
 		if r := w.roots[dir]; r != nil && r.includesPath(path[len(dir):]) {
 			if r.first.IsZero() {
@@ -350,6 +356,17 @@ func (w *Watcher) RecordChange(path string, what fsnotify.Op) {
 		}
 		if dir == filepath.Dir(dir) {
 			return
+		}
+	}
+}
+
+// markRulesChanged schedules a whole scan of the shares below dir that obey its ignore files. The caller holds w.mu.
+func (w *Watcher) markRulesChanged(dir string, now time.Time) {
+	for _, r := range w.roots {
+		if slices.Contains(r.ruleDirs, dir) {
+			r.markChanged(now)
+			r.changed.lost = true
+			w.wakeUp()
 		}
 	}
 }
