@@ -36,7 +36,8 @@ func (d *Download) chooseRules(usual copies.Consent) copies.Rules {
 
 // describeCopy returns the record that follows an earlier one, which may be zero.
 func describeCopy(earlier copies.Record, origin copies.Origin, path string, versions copies.Versions) copies.Record {
-	return copies.Record{Origin: earlier.Follow(origin), Path: path, Born: readBirthTime(path), Versions: versions}
+	born := readBirthTime(path)
+	return copies.Record{Origin: earlier.Follow(origin), Path: path, Born: born, BornEarlier: earlier.ListBornBefore(born), Versions: versions}
 }
 
 // wholeCopy is the copy of a whole directory, inside which the file or subdirectory of options.Path is saved at its place.

@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/tests/librarytest"
 	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -49,6 +50,34 @@ func TestFolderOfACancelledPartFollowsItsPublisher(t *testing.T) {
 	ann.must(os.Chmod(ann.path("set"), 0o700))
 	ann.addAgain("set")
 	bob.mustGet(ann, "set", o)
+	bob.mustHaveMode("set", 0o700)
+}
+
+// After an interruption, a copy may have no file yet by which it could be recognized.
+func TestEmptyCopyOnASecondDiskFollowsItsPublisher(t *testing.T) {
+	t.Parallel()
+	ann, bob := startPerson(t), startPerson(t)
+	ann.publish("set", "a=1")
+	info, err := os.Lstat(ann.path("set"))
+	ann.must(err)
+	if _, hasBirthTime := disk.BirthTime(ann.path("set"), info); !hasBirthTime || runtime.GOOS == "windows" {
+		t.Skip("no birth times, or no modes")
+	}
+
+	ann.must(os.Chmod(ann.path("set"), 0o755))
+	ann.addAgain("set")
+	bob.mustGet(ann, "set", share.GetOptions{NoServe: true})
+	bob.remove("set/a")
+	bob.must(os.Rename(bob.path("set"), bob.path("other disk")))
+
+	bob.awaitNextTick()
+	ann.must(os.Chmod(ann.path("set"), 0o700))
+	ann.addAgain("set")
+	bob.mustGet(ann, "set", share.GetOptions{NoServe: true})
+
+	bob.remove("set")
+	bob.must(os.Rename(bob.path("other disk"), bob.path("set")))
+	bob.mustGet(ann, "set", share.GetOptions{NoServe: true})
 	bob.mustHaveMode("set", 0o700)
 }
 

@@ -131,7 +131,7 @@ func (f *folder) reviewExisting(ctx context.Context) error {
 	visibleExtra := f.listExtraFiles(found)
 
 	hasSavedFiles := found.Equal > 0 || len(u.List(isOtherVersion)) > 0
-	isSameDir := f.whole == nil && f.record.Born != 0 && f.record.Born == readBirthTime(f.at.path)
+	isSameDir := f.whole == nil && f.record.IsOf(readBirthTime(f.at.path))
 	if !isSameDir && !hasSavedFiles { // the user has deleted the copy, and has made another directory
 		u.Disown()
 		facts = copies.FolderFacts{Consent: facts.Consent}

@@ -62,16 +62,33 @@ type Record struct {
 	// Born is when the folder or file was created, in Unix nanoseconds, or 0 if its disk does not record that. It differs after a
 	// restore, on another disk, and if the user has put something else at the path.
 	Born int64 `json:"born,omitempty"`
+	// BornEarlier has the last other values of Born, the newest first. They belong to copies on other disks, or to deleted ones.
+	BornEarlier []int64 `json:"born_earlier,omitempty"`
 
 	Versions Versions `json:"-"`
 	// IsOld is true for the record of release 0.6.0 or earlier, which has no folders, modes or times; see Versions.WithAttrsOf.
 	IsOld bool `json:"old,omitempty"`
 }
 
+// bornEarlierMax is more than the number of disks that people use in turn.
+const bornEarlierMax = 8
+
+// IsOf reports whether a download has saved into the folder or file with this birth time.
+func (r Record) IsOf(born int64) bool {
+	return born != 0 && (born == r.Born || slices.Contains(r.BornEarlier, born))
+}
+
+// ListBornBefore returns BornEarlier for the record that follows r, and has this birth time.
+func (r Record) ListBornBefore(born int64) []int64 {
+	all := slices.Concat([]int64{r.Born}, r.BornEarlier)
+	all = slices.DeleteFunc(all, func(other int64) bool { return other == 0 || other == born })
+	return all[:min(len(all), bornEarlierMax)]
+}
+
 // Equal reports whether two records are the same.
 func (r Record) Equal(other Record) bool {
 	hasSameHead := r.Origin == other.Origin && r.Path == other.Path && r.Born == other.Born && r.IsOld == other.IsOld
-	return hasSameHead && slices.Equal(r.Versions, other.Versions)
+	return hasSameHead && slices.Equal(r.BornEarlier, other.BornEarlier) && slices.Equal(r.Versions, other.Versions)
 }
 
 // Top is the path of the copy itself, whether it is a folder or a single file.
