@@ -36,7 +36,8 @@ func (n *Node) SayGoodbye(ctx context.Context) {
 
 	var telling sync.WaitGroup
 	for _, p := range n.bulk.ListContentPeers() {
-		if n.Speaks(p, goodbyeProtocol) {
+		known, _ := n.host.Peerstore().GetProtocols(p) // without any, the peer has not been identified yet
+		if n.Speaks(p, goodbyeProtocol) || len(known) == 0 {
 			telling.Go(func() { n.sayGoodbyeTo(ctx, p) })
 		}
 	}
