@@ -106,8 +106,9 @@ type DHT struct {
 	Dual    *dual.DHT
 	records datastore.Batching
 	addrs   *addrBook
-	sweep   *sweeper      // nil unless Config.Role is Peer
-	own     ownKeys       // empty unless Config.Role is Server
+	sweep   *sweeper // nil unless Config.Role is Peer
+	own     ownKeys  // empty unless Config.Role is Server
+	guarded guardedKeys
 	sent    recentDigests // see sendUnlessRepeated
 	lookups recentDigests // the servers that its last lookup has found
 
@@ -170,6 +171,7 @@ func (r *DHT) newDualDHT() (*dual.DHT, error) {
 		dht.OnRequestHook(func(ctx context.Context, s network.Stream, request *pb.Message) {
 			r.filterAndStoreProviderAddrs(ctx, s, request)
 			r.storeOwnRecord(ctx, request)
+			r.prepareGuardedAnswer(ctx, s, request)
 		}),
 		dht.BootstrapPeersFunc(r.Entries),
 		// kad-dht would dial the members of an earlier run, although the user may have removed the bootstrap peer since.
