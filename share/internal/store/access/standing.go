@@ -16,6 +16,9 @@ type Situation struct {
 	Resumes  bool // it also serves the shares of commands that have ended, as a daemon does
 	GoesFar  bool // it uses a bootstrap peer, the IPFS network, or a port of the router
 
+	// IsInWideDHT may be nil. A peer that does not go far is in that DHT after it has dialled a relay.
+	IsInWideDHT func() bool
+
 	Networks []node.LocalNetwork // the local networks that its machine is on
 	Changes  int                 // number of calls of Terms.Reconsider
 
@@ -96,7 +99,8 @@ func (s Situation) ServesNothing() bool { return s.IsPaused && len(s.PassedOn) =
 func (s Situation) AsAnnounced(r catalog.Record) catalog.Record {
 	switch s.JudgeRecord(r) {
 	case report.StandingServed:
-		r.Scope.LANOnly = r.Scope.LANOnly || !r.Area.IsZero()
+		mayLeaveArea := !r.Area.IsZero() && s.IsInWideDHT != nil && s.IsInWideDHT()
+		r.Scope.LANOnly = r.Scope.LANOnly || mayLeaveArea
 	case report.StandingNearby:
 		r.Scope.LANOnly = true
 	default:
