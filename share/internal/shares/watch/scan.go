@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -247,12 +248,21 @@ func (e *scanDirs) watchRuleDirs() {
 		return // the scan reports that
 	}
 
+	// The system reports a directory under one path. The share's own spelling wins, because its parent is watched under that.
+	spellings := w.Catalog.Spellings
+	spelled := map[string]string{}
+	for dir := e.root.path; dir != filepath.Dir(dir) && len(record.Watch.Inherited) > 0; {
+		dir = filepath.Dir(dir)
+		spelled[spelling.Real(dir)] = dir
+	}
+
 	var dirs []string
 	for _, outer := range record.Watch.Inherited {
-		for _, local := range spelling.Locate(w.Catalog.Spellings.Find(outer.Dir), w.Catalog.Spellings.Find(e.root.path)) {
+		for _, local := range spelling.Locate(spellings.Find(outer.Dir), spellings.Find(e.root.path)) {
 			for at := local; at != "."; {
 				at = filepath.Dir(at)
-				dirs = append(dirs, filepath.Join(outer.Dir, at))
+				real := spelling.Real(filepath.Join(outer.Dir, at))
+				dirs = append(dirs, cmp.Or(spelled[real], real))
 			}
 		}
 	}
