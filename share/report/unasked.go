@@ -96,7 +96,7 @@ func NotFoundBy(n *node.Node, r SearchReport, absent node.Absent, unanswered []e
 	case kind == ErrOnlyLocal && r.LAN && r.Asked == 0:
 		return WithBrief(err, plainWords(notOnLAN))
 	}
-	return err // where only says who was asked
+	return err // "not found" stays, because the rest names only the devices that were asked
 }
 
 // WithAbsent adds to the error for an unreachable peer who else could not be asked, because that may be the cause.
