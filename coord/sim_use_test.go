@@ -348,7 +348,7 @@ func (s *simulation) settle(what string, condition func() bool) {
 		if s.odd || s.counts["forged"] > 0 {
 			s.pin(2)
 		}
-		time.Sleep(time.Second)
+		time.Sleep(1130 * time.Millisecond) // a copy takes a second, so after exactly one, its report may always be under way
 		s.restartStopped()
 	}
 }
