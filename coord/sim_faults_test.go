@@ -306,3 +306,22 @@ func TestMemberOfflineForLongGetsSnapshot(t *testing.T) {
 		s.settle("it has caught up", func() bool { return s.hashesAgree(groups) })
 	})
 }
+
+// The leader sends the first entries after the snapshot twice, because their acknowledgement comes too late.
+func TestMemberWithASlowDiskGoesOnAfterASnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSimulation(t, 2, rand.New(rand.NewPCG(1, 1)), true)
+		first := s.createGroup(1)[0]
+		s.id = first.ID()
+		for i := range 60 {
+			s.mustPin(fmt.Sprint(i))
+		}
+		time.Sleep(5 * time.Minute) // until a snapshot was taken
+
+		s.hang(1, 12*time.Second)
+		second := s.join(1, AsVoter)
+		time.Sleep(time.Minute)
+
+		s.settle("it has caught up", func() bool { return s.hashesAgree([]*Group{first, second}) })
+	})
+}

@@ -64,6 +64,10 @@ func (t *ackCarrier) AppendEntries(id raft.ServerID, target raft.ServerAddress, 
 		sent = time.Now()
 		err = t.Carrier.AppendEntries(id, target, args, resp)
 	}
+	if err == nil && mayHaveFirstEntry(args, resp) {
+		*resp = raft.AppendEntriesResponse{}
+		err = t.Carrier.AppendEntries(id, target, afterFirstEntry(args), resp)
+	}
 	if err == nil && resp.Success {
 		t.mu.Lock()
 		defer t.mu.Unlock()
@@ -76,6 +80,22 @@ func (t *ackCarrier) AppendEntries(id raft.ServerID, target raft.ServerAddress, 
 		t.acked.Ring()
 	}
 	return err
+}
+
+// mayHaveFirstEntry reports whether a member has refused entries, although its log may begin with them. hashicorp/raft v1.8.0
+// looks for the previous entry only in the log, and misses it if a snapshot ends there. The leader would send that snapshot
+// again, which would replace committed entries.
+func mayHaveFirstEntry(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) bool {
+	return !resp.Success && resp.Term <= args.Term && len(args.Entries) > 0 && resp.LastLog >= args.Entries[0].Index
+}
+
+// afterFirstEntry returns a message that makes the member compare the first entry of args, instead of the one before it.
+func afterFirstEntry(args *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
+	rest := *args
+	rest.PrevLogEntry = args.Entries[0].Index
+	rest.PrevLogTerm = args.Entries[0].Term
+	rest.Entries = args.Entries[1:]
+	return &rest
 }
 
 // cancelIfDeposed ends the long messages of a former leader. Raft would finish them, and send heartbeats until then. The

@@ -12,9 +12,10 @@
 //	n.FSM.View(func(s *pinset.State) { … })
 //	n.Close(true)
 //
-// Begin reading with Open. hashicorp/raft v1.8.0 guarantees less than Raft's dissertation in three cases, which
+// Begin reading with Open. hashicorp/raft v1.8.0 guarantees less than Raft's dissertation in four cases, which
 // are corrected here: how a leader checks that it still leads (acks.go), which entries it reports as
-// committed (capCommitIndex), and for whom a member votes (candidateCarrier). log.go lets a leader send entries while its own disk still writes them.
+// committed (capCommitIndex), how entries after a snapshot are repeated (mayHaveFirstEntry), and for whom a member
+// votes (candidateCarrier). log.go lets a leader send entries while its own disk still writes them.
 // pace.go lets a member catch up over a slow connection.
 package raftnode
 
