@@ -198,6 +198,8 @@ type Coord struct {
 	joiners          chan struct{} // semaphore: at most wire.JoinersMax streams of peers that want to join
 	strangerOpenings chan struct{} // semaphore: at most wire.OpeningsMax streams that unknown peers are opening
 
+	homeAtStart fs.FileInfo // of the parent of dir; nil if it did not exist
+
 	hasForgotten atomic.Bool // a group was forgotten since partial downloads were last tidied
 
 	membershipMu sync.Mutex // held while a group is created, joined, followed or removed
@@ -229,6 +231,7 @@ func Open(n *node.Node, config Config) (*Coord, error) {
 		joiners: make(chan struct{}, wire.JoinersMax), strangerOpenings: make(chan struct{}, wire.OpeningsMax),
 		sim:    simSettings{carrier: newStreamCarrier},
 		groups: map[GroupID]*Group{}, runs: map[GroupID]bool{}}
+	c.homeAtStart, _ = os.Stat(config.Dir)
 	c.links = ask.NewLinks(n, func(id GroupID, e *RefusedError) {
 		if g, err := c.groupByID(id); err == nil {
 			g.processMemberRefusal(e)

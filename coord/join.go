@@ -99,14 +99,29 @@ func (c *Coord) Create(ctx context.Context, name string, o MemberOptions) (_ *Gr
 	return g, recovery, err
 }
 
-// checkDiskSpace returns an error if the disk has too little space for the log of a new group. Otherwise the
+// checkDiskSpace returns an error if the disk has too little space for the log of a new group, or is missing. Otherwise the
 // member would stop immediately, although the other members rely on it.
 func (c *Coord) checkDiskSpace() error {
+	if c.isDiskMissing() {
+		return errDiskMissing
+	}
+
 	err := raftlog.HasRoom(c.dir, c.sim.raftlog)
 	if errors.Is(err, ErrDiskFull) {
 		return fmt.Errorf("%w (%w)", ErrNoRoom, err)
 	}
 	return err
+}
+
+var errDiskMissing = errors.New("the data directory is missing: connect its disk, and restart the daemon")
+
+// isDiskMissing reports whether the data directory has given way to another one without groups, such as an empty mount point.
+func (c *Coord) isDiskMissing() bool {
+	if _, err := os.Stat(c.dir); err == nil || c.homeAtStart == nil {
+		return false
+	}
+	home, err := os.Stat(filepath.Dir(c.dir))
+	return err != nil || !os.SameFile(home, c.homeAtStart)
 }
 
 func (c *Coord) checkNewGroupName(name string, id GroupID) error {

@@ -325,3 +325,25 @@ func TestMemberWithASlowDiskGoesOnAfterASnapshot(t *testing.T) {
 		s.settle("it has caught up", func() bool { return s.hashesAgree([]*Group{first, second}) })
 	})
 }
+
+// The group's files would be written below the mount point, and vanish when the disk returns.
+func TestNobodyJoinsWithoutTheDataDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSimulation(t, 2, rand.New(rand.NewPCG(1, 1)), true)
+		s.id = s.createGroup(1)[0].ID()
+		token, err := s.peers[0].Client(s.id).Invite(t.Context(), AsVoter, time.Hour)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		s.unplugDisk(1)
+		if _, err := s.peers[1].Join(t.Context(), token, "", MemberOptions{}); !errors.Is(err, errDiskMissing) {
+			t.Errorf("Join without the disk = %v, want %v", err, errDiskMissing)
+		}
+
+		s.plugDisk(1)
+		if _, err := s.peers[1].Join(t.Context(), token, "", MemberOptions{}); err != nil {
+			t.Errorf("Join with the disk: %v", err)
+		}
+	})
+}
