@@ -6,6 +6,7 @@ import (
 	"iter"
 	"sync"
 
+	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	mh "github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node/internal/kademlia"
@@ -57,7 +58,6 @@ func (n *Node) createDHTs(ctx context.Context) (err error) {
 		Values:        n.cfg.Values,
 		Entries:       entries,
 		IsEntry:       n.bootstrapper.isBootstrapPeer,
-		IsNeighbor:    n.isNeighbor,
 		Entered:       n.signalJoined,
 		IsSimulated:   n.cfg.Machine != nil,
 		Log:           n.log,
@@ -174,11 +174,19 @@ func (n *Node) Provide(ctx context.Context, key mh.Multihash, reach Reach) (sent
 }
 
 // WithoutServers returns a context in which Provide and PutValue leave out some servers of the DHT for private addresses. They
-// also leave out the neighbors, unless a bootstrap peer remains in it.
+// leave out all of them, unless a bootstrap peer remains in it.
 //
 // It is for p2pshare itself, and may change.
 func WithoutServers(ctx context.Context, isRefused func(peer.ID) bool) context.Context {
 	return kademlia.WithoutServers(ctx, isRefused)
+}
+
+// AnswerLookups makes this peer name itself as a provider of a key to each DHT caller for which provides is true. No record is
+// stored. nil ends that.
+//
+// It is for p2pshare itself, and may change.
+func (n *Node) AnswerLookups(provides func(caller network.Stream, key mh.Multihash) bool) {
+	n.dht.AnswerLookups(provides)
 }
 
 // FindProviders asks both DHTs, and with Config.IPFS also the public IPFS DHT, for the providers of key. It

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"iter"
 	"net/netip"
-	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -131,10 +130,6 @@ func (n *Node) LANChanged() { n.lan.Load().OffersChanged() }
 // Neighbors returns the peers on the local networks, ordered by ID. A node with RoleVisitor knows only the
 // peers that have answered it.
 func (n *Node) Neighbors() []Neighbor { return exportNeighbors(n.lan.Load().Neighbors()) }
-
-func (n *Node) isNeighbor(p peer.ID) bool {
-	return slices.ContainsFunc(n.Neighbors(), func(neighbor Neighbor) bool { return neighbor.ID == p })
-}
 
 // WatchNeighbors yields Neighbors now and after each change, until ctx ends. It merges changes that happen
 // while the caller is busy. It first waits until Run listens. Without a local network it yields nothing.

@@ -113,6 +113,59 @@ func TestNoNeighborStoresTheNamesOfThisNetwork(t *testing.T) {
 	checkStoredNames(t, ann, `"withdrawn":true`)
 }
 
+// Bob was given only Cat's address. Her DHT must not lead him to Ann, whom he can reach through a tunnel, too.
+func TestDHTLeadsNobodyFromALaterTunnelToAShare(t *testing.T) {
+	t.Parallel()
+	nw := lab.NewNetwork(t)
+	hosts := nw.LAN(2)
+	ann, cat := newShellUser(t, hosts[0]), newShellUser(t, hosts[1])
+	bob := newShellUser(t, nw.Host("bob"))
+
+	cat.Serve(t, "daemon", "--listen", "4001")
+	ann.Serve(t, "daemon", "--listen", "4001")
+	ann.typeLine(0, "echo 1 >notes-early; p2pshare add notes-early")
+	cat.typeLine(0, "p2pshare get --no-serve notes-early") // neighbors form a DHT once they are connected
+
+	tunnelKinds["IPv4 subnet"].connect(nw, ann, bob)
+	catsEnd := lab.TunnelEnd{Netns: cat.Netns, Addrs: []string{"10.9.0.1/24"}}
+	nw.ConnectByTunnel("tun1", catsEnd, lab.TunnelEnd{Netns: bob.Netns, Addrs: []string{"10.9.0.2/24"}})
+	for _, dev := range []string{"tun0", "tun1"} {
+		nw.RunIn(bob.Netns, "ip", "link", "set", dev, "multicast", "off")
+	}
+	ann.awaitScreen("p2pshare id", "10.8.0.1")
+	ann.typeLine(0, "echo 2 >notes-late; p2pshare add notes-late")
+
+	bob.Env = []string{"P2PSHARE_BOOTSTRAP=10.9.0.1:4001"}
+	if screen := bob.awaitScreen("p2pshare find notes; true", "notes-late"); strings.Contains(screen, "notes-early") {
+		t.Errorf("find shows a share that is older than the tunnel:\n%s", screen)
+	}
+	bob.typeLine(0, "p2pshare get --no-serve notes-late && ! p2pshare get notes-early")
+}
+
+// Without multicast, a device may use the sharer as its bootstrap peer. Other daemons are often closer to a key.
+func TestSharerAnswersLookupsForThisNetwork(t *testing.T) {
+	t.Parallel()
+	hosts := lab.NewNetwork(t).LAN(2)
+	ann, bob := newShellUser(t, hosts[0]), newShellUser(t, hosts[1])
+	ann.Serve(t, "daemon", "--listen", "4001")
+	words := strings.Fields("apple birch cedar daisy elder fennel")
+	for _, word := range words {
+		ann.typeLine(0, "echo "+word+" >"+word+"-photos; p2pshare add "+word+"-photos")
+
+		neighbor := newShellUser(t, hosts[0])
+		neighbor.Serve(t, "daemon")
+		neighbor.typeLine(0, "p2pshare get --no-serve "+word+"-photos")
+	}
+
+	bob.typeLine(0, "p2pshare config set no_lan true && p2pshare config set bootstrap 10.77.0.1:4001")
+	bob.Serve(t, "daemon")
+	for _, word := range words {
+		bob.expect(0, "p2pshare find "+word, word+"-photos")
+	}
+	bob.expect(0, "p2pshare find birch photos", "birch-photos")
+	bob.typeLine(0, "p2pshare get apple-photos")
+}
+
 func TestTunnelWithMulticastRevealsNoShare(t *testing.T) {
 	t.Parallel()
 	nw := lab.NewNetwork(t)

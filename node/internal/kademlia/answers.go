@@ -1,42 +1,80 @@
 package kademlia
 
 import (
-	"context"
-	"sync"
+	"bufio"
+	"bytes"
+	"encoding/binary"
 
+	dht "github.com/libp2p/go-libp2p-kad-dht"
 	pb "github.com/libp2p/go-libp2p-kad-dht/pb"
+	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/protocol"
+	mh "github.com/multiformats/go-multihash"
 )
 
-// guardedKeys are the keys that this peer provides under WithoutServers. Its neighbors do not store them. A caller without multicast
-// may still use this peer as its bootstrap peer, so this peer answers for them itself, except to the refused peers.
-type guardedKeys struct{ refusals sync.Map } // key -> func(peer.ID) bool
+// A server gives a stored record to every caller. So a key that is only for some callers is stored nowhere, not even here. This
+// peer adds itself to the answers for those callers.
 
-// record stores the refusal of ctx for a key, or forgets the key if ctx has none.
-func (g *guardedKeys) record(ctx context.Context, key string) {
-	if isRefused := ctx.Value(refusalKey{}); isRefused != nil {
-		g.refusals.Store(key, isRefused)
-	} else {
-		g.refusals.Delete(key)
+// AnswerLookups is documented in package node.
+func (r *DHT) AnswerLookups(provides func(network.Stream, mh.Multihash) bool) {
+	if r != nil {
+		r.provides.Store(&provides)
 	}
 }
 
-// prepareGuardedAnswer runs before a request is answered.
-func (r *DHT) prepareGuardedAnswer(ctx context.Context, s network.Stream, request *pb.Message) {
-	if request.GetType() != pb.Message_GET_PROVIDERS || s.Protocol() != protocolLAN {
-		return
-	}
-	isRefused, isGuarded := r.guarded.refusals.Load(string(request.GetKey()))
-	if !isGuarded {
+// prepareOwnAnswer runs before a request is answered.
+func (r *DHT) prepareOwnAnswer(s network.Stream, request *pb.Message) {
+	provides := r.provides.Load()
+	if request.GetType() != pb.Message_GET_PROVIDERS || provides == nil || *provides == nil {
 		return
 	}
 
-	if isRefused.(func(peer.ID) bool)(s.Conn().RemotePeer()) {
-		request.Type = pb.Message_FIND_NODE // the answer has closer peers, and no records
-		return
+	if answer, ok := s.(*answerStream); ok && (*provides)(answer.Stream, request.GetKey()) {
+		self := peer.AddrInfo{ID: r.Host.ID(), Addrs: r.dhtOf(s).FilteredAddrs()}
+		answer.provider = pb.PeerInfoToPBPeer(r.Host.Network(), self)
 	}
-	if err := r.Dual.LAN.Provide(ctx, KeyCID(request.GetKey()), false); err != nil {
-		r.Log.Warn("storing this peer's own record failed", "err", err)
+}
+
+func (r *DHT) dhtOf(s network.Stream) *dht.IpfsDHT {
+	if s.Protocol() == protocolLAN {
+		return r.Dual.LAN
 	}
+	return r.Dual.WAN
+}
+
+// answerHost gives kad-dht an answerStream for each caller, because kad-dht has no hook for answers.
+type answerHost struct{ host.Host }
+
+func (h answerHost) SetStreamHandler(p protocol.ID, handle network.StreamHandler) {
+	h.Host.SetStreamHandler(p, func(s network.Stream) { handle(&answerStream{Stream: s}) })
+}
+
+// answerStream can add a provider to the next message that is written.
+type answerStream struct {
+	network.Stream
+	provider *pb.Message_Peer // nil: messages pass unchanged
+	begun    []byte           // the part of the message that was written so far
+}
+
+func (s *answerStream) Write(b []byte) (int, error) {
+	if s.provider == nil {
+		return s.Stream.Write(b)
+	}
+
+	s.begun = append(s.begun, b...)
+	size, prefix := binary.Uvarint(s.begun)
+	if prefix <= 0 || uint64(len(s.begun)-prefix) < size {
+		return len(b), nil
+	}
+
+	answer, err := readKadMessage(bufio.NewReader(bytes.NewReader(s.begun)))
+	if err != nil {
+		return 0, err
+	}
+	answer.ProviderPeers = append(answer.ProviderPeers, s.provider)
+	s.provider = nil
+	s.begun = nil
+	return len(b), writeKadMessage(s.Stream, answer)
 }

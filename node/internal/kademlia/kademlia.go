@@ -3,7 +3,8 @@
 // It does not connect to bootstrap peers, and it does not know what the keys mean.
 //
 // Start with DHT in kademlia.go. The peers and addresses that each DHT accepts are in admit.go. Announcements are in provide.go and sweep.go, their repetitions in again.go,
-// refill.go and repeats.go, lookups with a limited number of requests in lookup.go, and value records in value.go.
+// refill.go and repeats.go, lookups with a limited number of requests in lookup.go, value records in value.go, and keys for
+// only some callers in answers.go.
 package kademlia
 
 import (
@@ -28,6 +29,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
+	mh "github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 	"github.com/p2pshare/p2pshare/node/patience"
@@ -89,8 +91,6 @@ type Config struct {
 	Entries func() []peer.AddrInfo
 	// IsEntry reports whether a peer is a bootstrap peer.
 	IsEntry func(peer.ID) bool
-	// IsNeighbor reports whether a peer was heard by multicast. Only WithoutServers needs it.
-	IsNeighbor func(peer.ID) bool
 	// Entered is called when provider records should be announced again, because this peer has joined a DHT,
 	// or its routing table has grown.
 	Entered func()
@@ -106,11 +106,12 @@ type DHT struct {
 	Dual    *dual.DHT
 	records datastore.Batching
 	addrs   *addrBook
-	sweep   *sweeper // nil unless Config.Role is Peer
-	own     ownKeys  // empty unless Config.Role is Server
-	guarded guardedKeys
+	sweep   *sweeper      // nil unless Config.Role is Peer
+	own     ownKeys       // empty unless Config.Role is Server
 	sent    recentDigests // see sendUnlessRepeated
 	lookups recentDigests // the servers that its last lookup has found
+
+	provides atomic.Pointer[func(network.Stream, mh.Multihash) bool] // see AnswerLookups
 
 	hasMember atomic.Bool // a peer has entered a routing table
 	joinOnce  sync.Once
@@ -171,14 +172,14 @@ func (r *DHT) newDualDHT() (*dual.DHT, error) {
 		dht.OnRequestHook(func(ctx context.Context, s network.Stream, request *pb.Message) {
 			r.filterAndStoreProviderAddrs(ctx, s, request)
 			r.storeOwnRecord(ctx, request)
-			r.prepareGuardedAnswer(ctx, s, request)
+			r.prepareOwnAnswer(s, request)
 		}),
 		dht.BootstrapPeersFunc(r.Entries),
 		// kad-dht would dial the members of an earlier run, although the user may have removed the bootstrap peer since.
 		dht.RoutingTablePersistence(0),
 	}
 
-	return dual.New(directHost{r.Host},
+	return dual.New(answerHost{directHost{r.Host}},
 		dual.DHTOption(common...),
 		dual.WanDHTOption(
 			dht.ProtocolPrefix(ProtocolPrefix),

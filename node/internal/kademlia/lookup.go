@@ -20,6 +20,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/peerstore"
 	"github.com/libp2p/go-libp2p/core/protocol"
+	circuit "github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/proto"
 	ma "github.com/multiformats/go-multiaddr"
 	mh "github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node/chans"
@@ -80,8 +81,13 @@ func (r *DHT) FindProvidersWithin(ctx context.Context, key mh.Multihash, closest
 func (r *DHT) newLookups(key mh.Multihash) []*Lookup {
 	return []*Lookup{
 		{DHT: r.Dual.WAN, Protocol: protocolWAN, Accept: publicAddrs, filterProvider: r.filterWideAddrs, Key: key},
-		{DHT: r.Dual.LAN, Protocol: protocolLAN, Accept: netaddr.PreferNonLoopback, Key: key},
+		{DHT: r.Dual.LAN, Protocol: protocolLAN, Accept: netaddr.PreferNonLoopback, Key: key, alsoAsks: r.isPlainEntry},
 	}
+}
+
+// isPlainEntry reports whether an ordinary peer was given as a bootstrap peer. No other server may know its keys: see answers.go.
+func (r *DHT) isPlainEntry(p peer.ID) bool {
+	return r.IsEntry(p) && !netaddr.Supports(r.Host, p, circuit.ProtoIDv2Hop)
 }
 
 func publicAddrs(addrs []ma.Multiaddr) []ma.Multiaddr {
@@ -105,13 +111,15 @@ type Lookup struct {
 	Record func() []ma.Multiaddr
 
 	sent       func() bool
-	isThorough bool // see askServerThoroughly
+	isThorough bool               // see askServerThoroughly
+	alsoAsks   func(peer.ID) bool // selects servers that are asked although others are closer; may be nil
 	// filterProvider returns the addresses of a provider that may be dialled; nil: all.
 	filterProvider func([]ma.Multiaddr) []ma.Multiaddr
 
 	mu     sync.Mutex // guards the fields below
 	state  map[peer.ID]peerState
 	stored map[peer.ID]bool // servers that have got the record
+	extra  []peer.ID        // the servers of alsoAsks
 	over   bool             // no further request is allowed
 }
 
@@ -183,6 +191,11 @@ func (l *Lookup) resetAndSeedServers() {
 			l.state[p] = stateKnown
 		}
 	}
+
+	l.extra = nil
+	if l.alsoAsks != nil {
+		l.extra = slices.DeleteFunc(l.DHT.RoutingTable().ListPeers(), func(p peer.ID) bool { return !l.alsoAsks(p) })
+	}
 }
 
 // Stored returns how many servers have got the record.
@@ -219,7 +232,7 @@ func (l *Lookup) claimNextServers() (next []peer.ID, awaited int) {
 		}
 	}
 
-	for _, p := range l.closestServers() {
+	for _, p := range append(l.closestServers(), l.extra...) {
 		lacksRecord := l.state[p] == stateAnswered && l.Record != nil && !l.stored[p]
 		needsRequest := l.state[p] == stateKnown || lacksRecord
 		hasRoom := len(next) < room && !l.over

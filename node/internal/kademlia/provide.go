@@ -139,9 +139,6 @@ func (r *DHT) Provide(ctx context.Context, key mh.Multihash, reach Reach) (sent 
 		if len(addrs) == 0 {
 			return ErrNoAddress // servers silently drop a record without addresses
 		}
-		if d == r.Dual.LAN {
-			r.guarded.record(ctx, string(key))
-		}
 
 		return r.sendRecord(ctx, d, reach, outgoingRecord{
 			key:           string(key),

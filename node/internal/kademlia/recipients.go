@@ -31,8 +31,10 @@ func (r *DHT) sendRecord(ctx context.Context, d *dht.IpfsDHT, reach Reach, o out
 		return r.sendUnlessRepeated(ctx, d, o)
 	}
 
-	isLeftOut := r.chooseLeftOut(isRefused)
-	if !slices.ContainsFunc(d.RoutingTable().ListPeers(), func(p peer.ID) bool { return !isLeftOut(p) }) {
+	// Each server would give the record to every caller, also in a tunnel. They are needed only around a bootstrap peer, whose
+	// DHT also serves other subnets.
+	isNeeded := func(p peer.ID) bool { return (r.Role == Server || r.IsEntry(p)) && !isRefused(p) }
+	if !slices.ContainsFunc(d.RoutingTable().ListPeers(), isNeeded) {
 		return errNoRecipient
 	}
 
@@ -41,18 +43,8 @@ func (r *DHT) sendRecord(ctx context.Context, d *dht.IpfsDHT, reach Reach, o out
 	if err != nil {
 		return err
 	}
-	sendToServers(d, slices.DeleteFunc(closest, isLeftOut), o.sendTo)
+	sendToServers(d, slices.DeleteFunc(closest, isRefused), o.sendTo)
 	return ctx.Err() // like kad-dht, which does not report the failure of a server
-}
-
-// chooseLeftOut adds the neighbors to the refused servers. Multicast reaches them, and they would give a record to every caller, also
-// in a tunnel. They are needed only around a bootstrap peer, whose DHT also serves other subnets.
-func (r *DHT) chooseLeftOut(isRefused func(peer.ID) bool) (isLeftOut func(peer.ID) bool) {
-	isAllowedEntry := func(p peer.ID) bool { return r.IsEntry(p) && !isRefused(p) }
-	if r.Role == Server || slices.ContainsFunc(r.Dual.LAN.RoutingTable().ListPeers(), isAllowedEntry) {
-		return isRefused
-	}
-	return func(p peer.ID) bool { return r.IsNeighbor(p) || isRefused(p) }
 }
 
 // sendToConnectedEntries sends a record to the connected bootstrap peers among the servers of d that ctx allows.

@@ -106,7 +106,7 @@ func (pb *Publisher) announceNowOrQueue(ctx context.Context, key catalog.Key, k 
 	case errors.Is(ctx.Err(), context.DeadlineExceeded) || errors.Is(err, context.DeadlineExceeded):
 		pb.later.add(key)
 		return AnnouncedPending
-	case lan:
+	case lan, !k.area.IsZero() && pb.Node.BootstrapPeers() == 0 && pb.Node.DHTPeers() > 0: // this peer answers their lookups
 		return AnnouncedLAN
 	case pb.inIPFS.Load() && k.Reach == node.ReachAll: // package node announces the share in the IPFS DHT later
 		return AnnouncedPending

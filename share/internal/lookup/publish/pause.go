@@ -47,6 +47,9 @@ func (pb *Publisher) UsesIPFS() bool { return pb.inIPFS.Load() && !pb.IsPaused()
 
 // Run keeps the shares that are served announced, until ctx ends.
 func (pb *Publisher) Run(ctx context.Context) error {
+	pb.Node.AnswerLookups(pb.providesFor)
+	defer pb.Node.AnswerLookups(nil)
+
 	widened, narrowed := pb.Terms.Widened.Next(), pb.Terms.Narrowed.Next()
 	announced := pb.Terms.Now()
 	pb.warnUnlessDone(ctx, "restoring announcements failed", errors.Join(pb.resetAnnouncedKeys(ctx), pb.resetIPFSKeys(ctx)))

@@ -7,6 +7,7 @@
 // Publisher.Run (pause.go, announce.go, repeat.go) keeps the shares announced.
 // keys.go has the keys of a share, sweep.go their regular announcement, and renew.go signs manifests again.
 // withdrawal.go withdraws names. ipfs.go selects the keys that are announced in the public IPFS DHT.
+// answer.go answers lookups for the shares of one network.
 package publish
 
 import (
@@ -19,6 +20,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/internal/store/access"
@@ -37,6 +39,7 @@ type Config struct {
 	ReplicaKeys func() iter.Seq2[multihash.Multihash, error]
 	// Terms decides which shares are served, and so which are announced.
 	Terms *access.Terms
+	Asker func(peer.ID, node.Via) access.Asker
 	Log   *slog.Logger
 }
 

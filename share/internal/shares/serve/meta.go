@@ -67,6 +67,8 @@ func (s *Server) AnswerMeta(ctx context.Context, w io.Writer, line []byte, from 
 		return s.answerList(ctx, w, q, from)
 	case q.Op == wire.OpEdit:
 		return wire.WriteLine(w, wire.MetaAnswer{End: true, Edited: s.confirmsEdit(q, from.ByID())})
+	case q.Op == wire.OpSearch && !q.Inside: // a search leaves that out for the strangers that a DHT has named
+		return s.answerSearch(ctx, w, q, from.AfterLookup())
 	case q.Op == wire.OpSearch:
 		return s.answerSearch(ctx, w, q, from)
 	case q.Op == wire.OpID || q.Op == wire.OpNewest:

@@ -23,7 +23,7 @@ type Asker struct {
 	isProxied func() bool // the connection seems local, but comes through a port proxy
 	isMember  func() bool // the peer is in a group with this one
 	wasCalled func() bool // this peer has dialled it, or a relay has brought the two together
-	wasHeard  func() bool // it can have found this peer by multicast through a tunnel
+	wasHeard  func() bool // it can have found this peer by multicast through a tunnel, or by a lookup
 
 	// addrs returns the IP addresses of the peer's connections. It is nil for a question by multicast.
 	addrs func() []netip.Addr
@@ -87,9 +87,27 @@ func (a Asker) ByID() Asker {
 	return a
 }
 
+// AfterLookup returns the asker for a request that a DHT has led to this peer. Nobody has given it this peer's address.
+func (a Asker) AfterLookup() Asker {
+	a.wasHeard = func() bool { return true }
+	return a
+}
+
 // Allows reports whether the asker may learn that a share exists.
 func (a Asker) Allows(r catalog.Record) bool {
 	return a.isInScope(r.Scope) && a.isServed(r)
+}
+
+// MayLookUp reports whether this peer's own DHT answer may lead the asker to a share with an area. Such an answer is not an address
+// that the user has given out: a lookup also reaches this peer from other tunnels, and from all of the wide DHT.
+func (a Asker) MayLookUp(r catalog.Record) bool {
+	if r.Area.IsZero() {
+		return false
+	}
+
+	now := a.terms.Now()
+	isStranger := a.Via != node.ViaLAN && isTrue(now.IsInWideDHT)
+	return !isStranger && now.AsAnnounced(r).IsAnnounced() && a.Allows(r) && !a.isInOtherTunnel(r.Share)
 }
 
 // AllowsListed is Allows for a share that is listed for one of the asker's audiences. It needs only the term, the area

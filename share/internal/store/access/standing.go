@@ -99,8 +99,7 @@ func (s Situation) ServesNothing() bool { return s.IsPaused && len(s.PassedOn) =
 func (s Situation) AsAnnounced(r catalog.Record) catalog.Record {
 	switch s.JudgeRecord(r) {
 	case report.StandingServed:
-		mayLeaveArea := !r.Area.IsZero() && s.IsInWideDHT != nil && s.IsInWideDHT()
-		r.Scope.LANOnly = r.Scope.LANOnly || mayLeaveArea
+		r.Scope.LANOnly = r.Scope.LANOnly || !r.Area.IsZero() // see Asker.MayLookUp
 	case report.StandingNearby:
 		r.Scope.LANOnly = true
 	default:

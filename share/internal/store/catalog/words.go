@@ -151,6 +151,24 @@ func (c *Catalog) NeedsWord(digest [32]byte) (bool, error) {
 	})
 }
 
+// HasShareWithWord reports whether a share with the word of this digest matches. Like a search, it reads only the newest
+// SearchLooksMax of them. matches must not write to the catalog.
+func (c *Catalog) HasShareWithWord(digest [32]byte, matches func(Record) bool) (bool, error) {
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) {
+		looks := 0
+		for key := range shareKeysNewestFirst(tx.Bucket(bucketWords), digest[:]) {
+			r, _, err := shares.getInTx(tx, key)
+			if err != nil || (r.Stage == StageLive && matches(r)) {
+				return err == nil, err
+			}
+			if looks++; looks == SearchLooksMax {
+				break
+			}
+		}
+		return false, nil
+	})
+}
+
 // SweptWords returns the keys of the words for the sweep, which is the regular announcement in the DHT. The
 // rarest words come first. If there are more than max words, the others are left out. SweptWords reads the
 // whole index.

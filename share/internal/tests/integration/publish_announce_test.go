@@ -159,32 +159,3 @@ func TestServerElsewhereGetsTheRecordsThatAnnounceLeavesToRun(t *testing.T) {
 		}
 	})
 }
-
-func TestSharerAnswersForItsLocalKeysExceptToRefusedCallers(t *testing.T) {
-	peertest.SimulateLAN(t, func(t *testing.T) {
-		ann, _ := librarytest.Start(t, node.Config{LANPort: 4242})
-		neighbor, _ := librarytest.Start(t, node.Config{LANPort: 4242})
-		if err := neighbor.Connect(t.Context(), ann.AddrInfo()); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(10 * time.Second) // of simulated time, in which they form a DHT
-
-		caller := node.Config{Role: node.RoleVisitor, Bootstrap: []peer.AddrInfo{ann.AddrInfo()}}
-		bob, _ := librarytest.Start(t, caller)
-		eve, _ := librarytest.Start(t, caller)
-		time.Sleep(10 * time.Second)
-
-		key := names.Name("plan.txt").Key()
-		withoutEve := node.WithoutServers(t.Context(), func(p peer.ID) bool { return p == eve.ID() })
-		if _, err := ann.Provide(withoutEve, key, node.ReachLAN); err != nil {
-			t.Fatal(err)
-		}
-
-		if found := slices.Collect(bob.FindProviders(t.Context(), key)); len(found) != 1 {
-			t.Errorf("Bob finds %v, want Ann", found)
-		}
-		if found := slices.Collect(eve.FindProviders(t.Context(), key)); len(found) != 0 {
-			t.Errorf("Eve finds %v, want nobody", found)
-		}
-	})
-}
