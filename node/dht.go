@@ -237,7 +237,8 @@ func WithQueryWatcher(ctx context.Context, watch func(DHTQuery)) context.Context
 // FindProvidersWithin asks both DHTs for the providers of key with a limited number of requests, and yields
 // each peer once. closest is how many of the peers nearest to the key must answer before the lookup ends.
 // The callback sent is called before each request, from several goroutines. If it returns false, the lookup ends.
-// FindProviders finds more providers, but needs at least twenty requests in each DHT.
+// FindProviders finds more providers, but needs at least twenty requests in each DHT. The limits don't apply on a local network
+// that this peer has entered through an ordinary peer, because the shares for that network have no records.
 func (n *Node) FindProvidersWithin(ctx context.Context, key mh.Multihash, closest int, sent func() bool) iter.Seq[peer.AddrInfo] {
 	return untilNodeCloses(n, ctx, func(ctx context.Context) iter.Seq[peer.AddrInfo] {
 		return n.dht.FindProvidersWithin(ctx, key, closest, sent)

@@ -3,6 +3,7 @@ package e2e
 import (
 	"net/netip"
 	"os"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -142,28 +143,31 @@ func TestDHTLeadsNobodyFromALaterTunnelToAShare(t *testing.T) {
 	bob.typeLine(0, "p2pshare get --no-serve notes-late && ! p2pshare get notes-early")
 }
 
-// Without multicast, a device may use the sharer as its bootstrap peer. Other daemons are often closer to a key.
+// Without multicast, a device may use the sharer or one of its neighbors as its bootstrap peer. Others are often closer to a key.
 func TestSharerAnswersLookupsForThisNetwork(t *testing.T) {
 	t.Parallel()
 	hosts := lab.NewNetwork(t).LAN(2)
-	ann, bob := newShellUser(t, hosts[0]), newShellUser(t, hosts[1])
+	ann := newShellUser(t, hosts[0])
 	ann.Serve(t, "daemon", "--listen", "4001")
 	words := strings.Fields("apple birch cedar daisy elder fennel")
-	for _, word := range words {
+	for i, word := range words {
 		ann.typeLine(0, "echo "+word+" >"+word+"-photos; p2pshare add "+word+"-photos")
 
 		neighbor := newShellUser(t, hosts[0])
-		neighbor.Serve(t, "daemon")
+		neighbor.Serve(t, "daemon", "--listen", strconv.Itoa(4002+i))
 		neighbor.typeLine(0, "p2pshare get --no-serve "+word+"-photos")
 	}
 
-	bob.typeLine(0, "p2pshare config set no_lan true && p2pshare config set bootstrap 10.77.0.1:4001")
-	bob.Serve(t, "daemon")
-	for _, word := range words {
-		bob.expect(0, "p2pshare find "+word, word+"-photos")
+	for _, entry := range []string{"10.77.0.1:4001", "10.77.0.1:4002"} {
+		bob := newShellUser(t, hosts[1])
+		bob.typeLine(0, "p2pshare config set no_lan true && p2pshare config set bootstrap "+entry)
+		bob.Serve(t, "daemon")
+		for _, word := range words {
+			bob.expect(0, "p2pshare find "+word, word+"-photos")
+		}
+		bob.expect(0, "p2pshare find birch photos", "birch-photos")
+		bob.typeLine(0, "p2pshare get --no-serve apple-photos")
 	}
-	bob.expect(0, "p2pshare find birch photos", "birch-photos")
-	bob.typeLine(0, "p2pshare get apple-photos")
 }
 
 func TestTunnelWithMulticastRevealsNoShare(t *testing.T) {

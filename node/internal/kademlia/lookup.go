@@ -61,6 +61,10 @@ func (r *DHT) FindProvidersWithin(ctx context.Context, key mh.Multihash, closest
 			l.Closest = closest
 			l.Parallel = lookupParallel
 			l.sent = sent
+			if l.DHT == r.Dual.LAN && slices.ContainsFunc(l.DHT.RoutingTable().ListPeers(), r.isPlainEntry) {
+				l.Closest = lookupPeersMax // around such a peer, each one answers only for itself
+				l.sent = nil
+			}
 			searches = append(searches, l.Run)
 		}
 
