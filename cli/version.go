@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"runtime"
 	"runtime/debug"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -31,12 +32,14 @@ func programVersion() string {
 }
 
 // pseudoVersion matches the version that Go gives to a commit without a tag.
-var pseudoVersion = regexp.MustCompile(`[-.]\d{14}-([0-9a-f]{12})$`)
+var pseudoVersion = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`[-.]\d{14}-([0-9a-f]{12})$`)
+})
 
 func versionOfBuild(build *debug.BuildInfo) string {
 	commit := ""
 	modified := false
-	if m := pseudoVersion.FindStringSubmatch(build.Main.Version); m != nil { // go install MODULE@COMMIT records nothing else
+	if m := pseudoVersion().FindStringSubmatch(build.Main.Version); m != nil { // go install MODULE@COMMIT records nothing else
 		commit = m[1]
 	}
 	for _, s := range build.Settings {

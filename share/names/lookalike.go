@@ -3,6 +3,7 @@ package names
 import (
 	"slices"
 	"strings"
+	"sync"
 	"unicode"
 
 	"golang.org/x/text/unicode/norm"
@@ -152,14 +153,14 @@ func confusableSkeleton(name string) string {
 }
 
 func confusablePrototype(r rune) rune {
-	if p, ok := prototypes[r]; ok {
+	if p, ok := prototypes()[r]; ok {
 		return p
 	}
 	return r
 }
 
 // prototypes maps letters to the ASCII letter that they look like.
-var prototypes = func() map[rune]rune {
+var prototypes = sync.OnceValue(func() map[rune]rune {
 	table := map[rune]rune{'0': 'o', '1': 'l', '|': 'l', 'ı': 'i', 'ɑ': 'a', 'ɡ': 'g', 'ɩ': 'i', 'ʏ': 'y', 'ſ': 'f', 'ƨ': 's', 'ɯ': 'w'}
 	for _, pairs := range []string{
 		// Cyrillic, small and capital
@@ -176,4 +177,4 @@ var prototypes = func() map[rune]rune {
 	}
 	table['Ӏ'] = 'l' // the capital palochka looks like its small letter, which is in the table as an l
 	return table
-}()
+})

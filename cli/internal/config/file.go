@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
@@ -66,13 +67,15 @@ func readFile(path string) (map[string][]string, error) {
 }
 
 // windowsPath matches a setting with a path such as "C:\Users\ann" or "\\nas\films" between double quotes.
-var windowsPath = regexp.MustCompile(`(?m)^[ \t]*(\w+)[ \t]*=[ \t]*"([A-Za-z]:\\[^"\r\n]*|\\\\[^"\r\n]*)"`)
+var windowsPath = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?m)^[ \t]*(\w+)[ \t]*=[ \t]*"([A-Za-z]:\\[^"\r\n]*|\\\\[^"\r\n]*)"`)
+})
 
 // correctedWindowsPathLine looks in a settings file for a Windows path whose backslashes TOML would read as escape
 // sequences. It returns the first such line, corrected, or "". The TOML parser does not find all of these mistakes:
 // "C:\temp" is valid, and contains a tab.
 func correctedWindowsPathLine(text string) string {
-	for _, m := range windowsPath.FindAllStringSubmatch(text, -1) {
+	for _, m := range windowsPath().FindAllStringSubmatch(text, -1) {
 		key, path := m[1], m[2]
 		if !slices.Contains(pathKeys, key) || !strings.Contains(strings.ReplaceAll(path, `\\`, ""), `\`) {
 			continue

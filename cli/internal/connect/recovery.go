@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
@@ -97,7 +98,9 @@ func (r Recovery) createDataDir() (string, error) {
 }
 
 // portPattern finds the ports in a multiaddr.
-var portPattern = regexp.MustCompile(`/(tcp|udp)/\d+`)
+var portPattern = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`/(tcp|udp)/\d+`)
+})
 
 // adaptSettings returns settings with which the peer can run beside a daemon.
 func (r Recovery) adaptSettings(s config.Settings, home string) *config.Settings {
@@ -106,7 +109,7 @@ func (r Recovery) adaptSettings(s config.Settings, home string) *config.Settings
 	s.CommandOptions = config.CommandOptions{Recovery: &r.Phrase}
 	var anyPorts []ma.Multiaddr
 	for _, addr := range s.Listen {
-		anyPorts = append(anyPorts, ma.StringCast(portPattern.ReplaceAllString(addr.String(), "/$1/0")))
+		anyPorts = append(anyPorts, ma.StringCast(portPattern().ReplaceAllString(addr.String(), "/$1/0")))
 	}
 	s.Listen = anyPorts
 	s.Announce = nil
