@@ -31,8 +31,8 @@ func (r *DHT) sendRecord(ctx context.Context, d *dht.IpfsDHT, reach Reach, o out
 		return r.sendUnlessRepeated(ctx, d, o)
 	}
 
-	// Each server would give the record to every caller, also in a tunnel. They are needed only around a bootstrap peer, whose
-	// DHT also serves other subnets.
+	// A server gives a record to every caller, also in a tunnel. So the record is sent only if this DHT has a bootstrap peer,
+	// through which other subnets find it.
 	isNeeded := func(p peer.ID) bool { return (r.Role == Server || r.IsEntry(p)) && !isRefused(p) }
 	if !slices.ContainsFunc(d.RoutingTable().ListPeers(), isNeeded) {
 		return errNoRecipient

@@ -87,7 +87,7 @@ func (a Asker) ByID() Asker {
 	return a
 }
 
-// AfterLookup returns the asker for a request that a DHT has led to this peer. Nobody has given it this peer's address.
+// AfterLookup marks an asker that has found this peer in a DHT. It does not count as having been given this peer's address.
 func (a Asker) AfterLookup() Asker {
 	a.wasHeard = func() bool { return true }
 	return a
