@@ -91,24 +91,41 @@ func (ss *SourceSet) isGuideOfEarlierRelease(s Source) bool {
 	return g != nil && len(g.listHolders()) > 0
 }
 
-// reportUntilEnd ignores errors, because the download works without reports.
+// reportUntilEnd ignores errors, because the download works without reports. A source can outlast the connection that carries its
+// reports, so it gets the last one on a new stream if the first stream breaks.
 func (rp *reporter) reportUntilEnd(e *Engine, r *Remote) wire.Stay {
+	if stay, err := rp.reportOnOneStream(e, r); err == nil {
+		return stay
+	}
+
+	select {
+	case <-rp.ending:
+		return e.askWhetherStays(rp.ctx, r.id, rp.share, rp.last, node.OpenOptions{Relay: r.Via() == node.ViaRelay})
+	case <-r.monitor.removed:
+		return wire.StaysNot
+	}
+}
+
+func (rp *reporter) reportOnOneStream(e *Engine, r *Remote) (wire.Stay, error) {
 	stream, err := e.openProgressStream(rp.ctx, r.id, rp.share, node.OpenOptions{Relay: r.Via() == node.ViaRelay})
 	if err != nil {
-		return wire.StaysNot
+		return wire.StaysNot, err
 	}
 	defer stream.close()
 
-	for tick := time.Tick(wire.ProgressEvery); stream.send(rp.describe(r.id)) == nil; {
+	for tick := time.Tick(wire.ProgressEvery); ; {
+		if err := stream.send(rp.describe(r.id)); err != nil {
+			return wire.StaysNot, err
+		}
+
 		select {
 		case <-tick:
 		case <-rp.ending:
 			return stream.sayFarewell(rp.last)
 		case <-r.monitor.removed:
-			return wire.StaysNot
+			return wire.StaysNot, nil
 		}
 	}
-	return wire.StaysNot
 }
 
 // AskWhoStays sends the last report of a download to each peer, and returns true as soon as one answer is accepted.
@@ -121,12 +138,7 @@ func (e *Engine) AskWhoStays(ctx context.Context, peers []peer.ID, share wire.Sh
 	var asking sync.WaitGroup
 	for _, p := range peers {
 		asking.Go(func() {
-			stream, err := e.openProgressStream(ctx, p, share, node.OpenOptions{})
-			if err != nil {
-				return
-			}
-			defer stream.close()
-			if accepts(stream.sayFarewell(last)) {
+			if accepts(e.askWhetherStays(ctx, p, share, last, node.OpenOptions{})) {
 				chans.TrySend(accepted, struct{}{})
 				cancel()
 			}
@@ -135,6 +147,18 @@ func (e *Engine) AskWhoStays(ctx context.Context, peers []peer.ID, share wire.Sh
 
 	asking.Wait()
 	return len(accepted) > 0
+}
+
+// askWhetherStays sends the last report on a stream of its own. A peer that does not answer does not stay.
+func (e *Engine) askWhetherStays(ctx context.Context, p peer.ID, share wire.ShareRef, last wire.Progress, o node.OpenOptions) wire.Stay {
+	stream, err := e.openProgressStream(ctx, p, share, o)
+	if err != nil {
+		return wire.StaysNot
+	}
+	defer stream.close()
+
+	stay, _ := stream.sayFarewell(last)
+	return stay
 }
 
 // progressStream is reset when the context of its opening ends.
@@ -166,13 +190,13 @@ func (s *progressStream) send(line any) error {
 	return wire.WriteLine(s.stream, line)
 }
 
-func (s *progressStream) sayFarewell(last wire.Progress) wire.Stay {
+func (s *progressStream) sayFarewell(last wire.Progress) (wire.Stay, error) {
 	s.send(last) // ignore the error: a peer that does not serve the share answers without reading this
 	answer, err := wire.ReadFarewell(bufio.NewReader(s.stream))
 	if err != nil {
-		return wire.StaysNot
+		return wire.StaysNot, err
 	}
-	return answer.Stays
+	return answer.Stays, nil
 }
 
 func (s *progressStream) close() {
