@@ -133,7 +133,7 @@ func Root(data []byte) ID {
 // in the content. The caller finalizes the node, because only the caller knows whether it is the root.
 func hashGroupToNode(data []byte, chunk uint64) guts.Node {
 	if len(data) <= ChunkSize {
-		return guts.CompressChunk(data, &guts.IV, chunk, 0)
+		return guts.CompressSlice(data, &guts.IV, chunk, 0)
 	}
 	var cvs [chunksPerGroup + 2*wide.MaxLanes][8]uint32
 	count := kernel.Chunks(cvs[:], data, chunk)

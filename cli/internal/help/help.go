@@ -275,7 +275,11 @@ func writeFlags(w io.Writer, title string, flags []*pflag.Flag) {
 	set := pflag.NewFlagSet("", pflag.ContinueOnError)
 	set.SortFlags = false
 	for _, f := range flags {
-		set.AddFlag(f)
+		shown := *f
+		if f.Value.Type() == "bool" {
+			shown.Value = struct{ pflag.Value }{f.Value} // without IsBoolFlag, pflag prints no "[=true|false]"
+		}
+		set.AddFlag(&shown)
 	}
 	if set.HasAvailableFlags() {
 		fmt.Fprintf(w, "\n%s:\n%s", title, set.FlagUsagesWrapped(helpColumns))

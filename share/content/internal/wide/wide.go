@@ -79,7 +79,7 @@ func (k Kernel) Parents(cvs [][8]uint32, count int) int {
 func chunksPortable(cvs [][8]uint32, data []byte, counter uint64) (count int) {
 	for ; len(data) > 0; count++ {
 		n := min(len(data), chunkSize)
-		cvs[count] = guts.ChainingValue(guts.CompressChunk(data[:n], &guts.IV, counter+uint64(count), 0))
+		cvs[count] = guts.ChainingValue(guts.CompressSlice(data[:n], &guts.IV, counter+uint64(count), 0))
 		data = data[n:]
 	}
 	return count

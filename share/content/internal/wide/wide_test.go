@@ -29,7 +29,7 @@ func checkChunks(t testing.TB, k Kernel, data []byte, counter uint64) {
 	}
 	for i, got := range cvs[:count] {
 		chunk := data[i*chunkSize : min((i+1)*chunkSize, len(data))]
-		want := guts.ChainingValue(guts.CompressChunk(chunk, &guts.IV, counter+uint64(i), 0))
+		want := guts.ChainingValue(guts.CompressSlice(chunk, &guts.IV, counter+uint64(i), 0))
 		if got != want {
 			t.Fatalf("%s: %d bytes from chunk %d: chunk %d has chaining value %08x, want %08x", k, len(data), counter, i, got, want)
 		}
