@@ -5,9 +5,12 @@
 package strictjson
 
 import (
+	"bytes"
 	"cmp"
 	"encoding"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"maps"
@@ -17,8 +20,6 @@ import (
 	"strings"
 	"sync"
 	"unicode"
-	"unicode/utf16"
-	"unicode/utf8"
 )
 
 // ErrBad is matched by the errors of Decode for invalid data. Drop the data, and consider its
@@ -51,31 +52,32 @@ const jsonDepthMax = 16
 // allocations.
 //
 // Errors match ErrBad and include the offset of the wrong byte, except errors of a type's own unmarshal
-// method. For a wrong syntax or type, offset and details come from encoding/json, and vary with the version of Go.
+// method. For a wrong syntax or type, offset and details come from the library, and vary with the version of Go.
 // After an error, v may contain some of the values. Decode panics if a struct in v's type has
 // two JSON fields whose names are equal or differ only by case.
 func Decode(data []byte, v any) error {
 	if err := checkStrictJSON(data, reflect.TypeOf(v)); err != nil {
 		return err
 	}
-	err := json.Unmarshal(data, v)
-	var wrongType *json.UnmarshalTypeError
+
+	err := jsonv2.Unmarshal(data, v, decodeOptions)
+	wrong, ok := errors.AsType[*jsonv2.SemanticError](err)
 	switch {
-	case err == nil:
-		return nil
-	case errors.As(err, new(*json.InvalidUnmarshalError)):
-		return err // v is not a pointer, which is the caller's mistake
-	case errors.As(err, &wrongType):
-		// Do not use the error's own text, because it may contain a very long number or key from data.
-		what, _, _ := strings.Cut(wrongType.Value, " ")
-		where := ""
-		if wrongType.Field != "" {
-			where = " for " + quoteShortenedKey(wrongType.Field)
-		}
-		return fmt.Errorf("%w at byte %d: %s%s does not fit %s", ErrBad, wrongType.Offset, what, where, wrongType.Type)
+	case err == nil, reflect.ValueOf(v).Kind() != reflect.Pointer: // the latter is the caller's mistake
+		return err
+	case !ok:
+		return fmt.Errorf("%w: %w", ErrBad, err)
+	case wrong.Err != nil && wrong.JSONValue == nil:
+		return fmt.Errorf("%w: %w", ErrBad, wrong.Err) // for example from a type's own unmarshal method
 	}
-	return fmt.Errorf("%w: %w", ErrBad, err)
+
+	// The text of the whole error is not used, because it may contain a very long number or key from data.
+	return errorAt(int(wrong.ByteOffset), "the value of %s does not fit %s", quoteShortenedKey(wrong.JSONPointer.LastToken()), wrong.GoType)
 }
+
+// decodeOptions read each value as package encoding/json does, which has written our stored and signed data. Its kind of
+// errors would cost a second check of the syntax.
+var decodeOptions = jsonv2.JoinOptions(json.DefaultOptionsV1(), json.ReportErrorsWithLegacySemantics(false))
 
 // Check applies those rules of Decode that do not depend on the fields of a type.
 func Check(data []byte) error { return checkStrictJSON(data, nil) }
@@ -83,97 +85,67 @@ func Check(data []byte) error { return checkStrictJSON(data, nil) }
 // checkStrictJSON applies Decode's rules to data, which will be decoded into a value of type t. If t is
 // nil, it does not check field names.
 func checkStrictJSON(data []byte, t reflect.Type) error {
-	s := jsonScan{data: data}
-	if !utf8.Valid(data) {
-		return s.errorf(validUTF8Len(data), "invalid UTF-8")
-	}
-	// encoding/json checks the syntax, so that the scan below does not have to.
-	if !json.Valid(data) {
-		var raw json.RawMessage
-		err := json.Unmarshal(data, &raw) // unlike json.Valid, this returns the position of the error
-		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-			return s.errorf(int(max(syntax.Offset-1, 0)), "wrong syntax: %s", syntax)
-		}
-		return fmt.Errorf("%w: %w", ErrBad, err)
-	}
-	return s.scanValue(t, 0)
-}
+	c := checker{data, decoders.Get().(*jsontext.Decoder)}
+	defer decoders.Put(c.tokens)
+	defer c.tokens.Reset(new(bytes.Buffer)) // so that the pool does not keep data in memory
 
-// validUTF8Len returns the length of data's longest prefix that is valid UTF-8.
-func validUTF8Len(data []byte) int {
-	n := 0
-	for n < len(data) {
-		r, size := utf8.DecodeRune(data[n:])
-		if r == utf8.RuneError && size <= 1 {
-			break
-		}
-		n += size
-	}
-	return n
-}
-
-// jsonScan scans data once. data must be valid JSON and valid UTF-8.
-type jsonScan struct {
-	data []byte
-	pos  int
-}
-
-func (s *jsonScan) errorf(pos int, format string, args ...any) error {
-	return fmt.Errorf("%w at byte %d: %s", ErrBad, pos, fmt.Sprintf(format, args...))
-}
-
-// skipSpaceAndPeek skips white space and returns the byte after it, which it does not consume.
-func (s *jsonScan) skipSpaceAndPeek() byte {
-	for {
-		switch c := s.data[s.pos]; c {
-		case ' ', '\t', '\r', '\n':
-			s.pos++
-		default:
-			return c
-		}
-	}
-}
-
-// scanValue consumes one JSON value. The argument depth is the number of arrays and objects around it.
-func (s *jsonScan) scanValue(t reflect.Type, depth int) error {
-	switch c := s.skipSpaceAndPeek(); c {
-	case '{', '[':
-		if depth == jsonDepthMax {
-			return s.errorf(s.pos, "more than %d arrays and objects inside each other", jsonDepthMax)
-		}
-		if c == '{' {
-			return s.scanObject(typeForFieldCheck(t), depth+1)
-		}
-		return s.scanArray(typeForFieldCheck(t), depth+1)
-	case '"':
-		_, err := s.skipString()
+	// The decoder refuses wrong syntax, invalid UTF-8 and half surrogates. checkObject finds equal keys.
+	c.tokens.Reset(bytes.NewBuffer(data), jsontext.AllowDuplicateNames(true))
+	if err := c.checkValue(t); err != nil {
 		return err
 	}
-	for s.pos < len(s.data) && !strings.ContainsRune(" \t\r\n,]}", rune(s.data[s.pos])) {
-		s.pos++
+
+	if rest := bytes.TrimLeft(data[c.tokens.InputOffset():], " \t\r\n"); len(rest) > 0 {
+		return errorAt(len(data)-len(rest), "wrong syntax: data after the value")
 	}
 	return nil
 }
 
-func (s *jsonScan) scanArray(t reflect.Type, depth int) error {
+var decoders = sync.Pool{New: func() any { return new(jsontext.Decoder) }}
+
+// checker reads the tokens of data once, and applies the rules that jsontext does not have.
+type checker struct {
+	data   []byte
+	tokens *jsontext.Decoder
+}
+
+// checkValue consumes one value, which will be decoded into type t.
+func (c checker) checkValue(t reflect.Type) error {
+	token, err := c.readToken()
+	if err != nil {
+		return err
+	}
+	if c.tokens.StackDepth() > jsonDepthMax {
+		return errorAt(int(c.tokens.InputOffset())-1, "more than %d arrays and objects inside each other", jsonDepthMax)
+	}
+
+	switch token.Kind() {
+	case jsontext.KindBeginObject:
+		return c.checkObject(typeForFieldCheck(t))
+	case jsontext.KindBeginArray:
+		return c.checkArray(typeForFieldCheck(t))
+	}
+	return nil
+}
+
+// checkArray consumes the rest of an array.
+func (c checker) checkArray(t reflect.Type) error {
 	var elem reflect.Type
 	if t != nil && (t.Kind() == reflect.Slice || t.Kind() == reflect.Array) {
 		elem = t.Elem()
 	}
-	s.pos++ // [
-	for s.skipSpaceAndPeek() != ']' {
-		if err := s.scanValue(elem, depth); err != nil {
+
+	for c.tokens.PeekKind() != jsontext.KindEndArray {
+		if err := c.checkValue(elem); err != nil {
 			return err
 		}
-		if s.skipSpaceAndPeek() == ',' {
-			s.pos++
-		}
 	}
-	s.pos++
-	return nil
+	_, err := c.readToken()
+	return err
 }
 
-func (s *jsonScan) scanObject(t reflect.Type, depth int) error {
+// checkObject consumes the rest of an object.
+func (c checker) checkObject(t reflect.Type) error {
 	var (
 		elem   reflect.Type
 		fields map[string]jsonField
@@ -183,125 +155,60 @@ func (s *jsonScan) scanObject(t reflect.Type, depth int) error {
 	} else if t != nil && t.Kind() == reflect.Struct {
 		fields = jsonFields(t)
 	}
-	var seen jsonKeys
-	s.pos++ // {
-	for s.skipSpaceAndPeek() != '}' {
-		start := s.pos
-		key, err := s.scanString()
-		if err != nil {
+
+	seen := map[string]string{} // folded key → key
+	for {
+		before := c.tokens.InputOffset()
+		token, err := c.readToken()
+		if err != nil || token.Kind() == jsontext.KindEndObject {
 			return err
 		}
+
+		key := token.String()
 		field, known := fields[key] // try the exact key first, because folding a key takes longer
 		folded := field.folded
 		if !known {
 			folded = foldJSONKey(key)
 			field, known = fields[folded]
 		}
-		if old, ok := seen.findOrAdd(folded, key); ok && old == key {
-			return s.errorf(start, "second key %s", quoteShortenedKey(key))
-		} else if ok {
-			return s.errorf(start, "keys %s and %s differ only by case", quoteShortenedKey(old), quoteShortenedKey(key))
+
+		switch earlier, repeated := seen[folded]; {
+		case repeated && earlier == key:
+			return errorAt(c.offsetOfKey(before), "second key %s", quoteShortenedKey(key))
+		case repeated:
+			return errorAt(c.offsetOfKey(before), "keys %s and %s differ only by case", quoteShortenedKey(earlier), quoteShortenedKey(key))
+		case known && field.name != key:
+			return errorAt(c.offsetOfKey(before), "key %s must be written %q", quoteShortenedKey(key), field.name)
 		}
-		if known && field.name != key {
-			return s.errorf(start, "key %s must be written %q", quoteShortenedKey(key), field.name)
-		}
-		if known {
+		seen[folded] = key
+
+		if fields != nil {
 			elem = field.typ
-		} else if fields != nil {
-			elem = nil
 		}
-		s.skipSpaceAndPeek() // stops at the colon
-		s.pos++
-		if err := s.scanValue(elem, depth); err != nil {
+		if err := c.checkValue(elem); err != nil {
 			return err
 		}
-		if s.skipSpaceAndPeek() == ',' {
-			s.pos++
-		}
 	}
-	s.pos++
-	return nil
 }
 
-// jsonKeys are the keys of one object. The first few are in an array, because creating a map takes longer
-// than decoding most objects.
-type jsonKeys struct {
-	few  [16]struct{ folded, key string }
-	n    int
-	many map[string]string // folded key → key; used when the array few is full
+func (c checker) readToken() (jsontext.Token, error) {
+	token, err := c.tokens.ReadToken()
+	if err == nil {
+		return token, nil
+	}
+
+	// The text of the whole error is not used, because it may contain a very long key from data.
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return token, errorAt(int(syntax.ByteOffset), "wrong syntax: %s", syntax.Err)
+	}
+	return token, errorAt(len(c.data), "wrong syntax: no value")
 }
 
-// findOrAdd returns an earlier key with the same folded form, or adds key if there is none.
-func (k *jsonKeys) findOrAdd(folded, key string) (old string, found bool) {
-	for i := range k.n {
-		if k.few[i].folded == folded {
-			return k.few[i].key, true
-		}
-	}
-	if k.n < len(k.few) {
-		k.few[k.n].folded, k.few[k.n].key = folded, key
-		k.n++
-		return "", false
-	}
-	old, found = k.many[folded]
-	if found {
-		return old, true
-	}
-	if k.many == nil {
-		k.many = map[string]string{}
-	}
-	k.many[folded] = key
-	return "", false
-}
+// offsetOfKey returns the offset of the key that follows the offset from.
+func (c checker) offsetOfKey(from int64) int { return int(from) + bytes.IndexByte(c.data[from:], '"') }
 
-// scanString consumes one string and returns it unescaped.
-func (s *jsonScan) scanString() (string, error) {
-	start := s.pos
-	escaped, err := s.skipString()
-	if err != nil {
-		return "", err
-	}
-	quoted := s.data[start:s.pos]
-	if !escaped {
-		return string(quoted[1 : len(quoted)-1]), nil
-	}
-	var text string
-	if err := json.Unmarshal(quoted, &text); err != nil {
-		return "", s.errorf(start, "%s", err)
-	}
-	return text, nil
-}
-
-// skipString consumes one string and reports whether anything in it is escaped.
-func (s *jsonScan) skipString() (escaped bool, err error) {
-	for s.pos++; s.data[s.pos] != '"'; s.pos++ {
-		if s.data[s.pos] != '\\' {
-			continue
-		}
-		escaped = true
-		at := s.pos
-		s.pos++
-		if s.data[s.pos] != 'u' {
-			continue
-		}
-		unit := s.parseHex4(s.pos + 1)
-		s.pos += 4
-		if !utf16.IsSurrogate(unit) {
-			continue
-		}
-		if s.data[s.pos+1] != '\\' || s.data[s.pos+2] != 'u' ||
-			utf16.DecodeRune(unit, s.parseHex4(s.pos+3)) == unicode.ReplacementChar {
-			return false, s.errorf(at, "half of a surrogate pair")
-		}
-		s.pos += 6
-	}
-	s.pos++
-	return escaped, nil
-}
-
-func (s *jsonScan) parseHex4(pos int) rune {
-	n, _ := strconv.ParseUint(string(s.data[pos:pos+4]), 16, 16)
-	return rune(n)
+func errorAt(offset int, format string, args ...any) error {
+	return fmt.Errorf("%w at byte %d: %s", ErrBad, offset, fmt.Sprintf(format, args...))
 }
 
 func quoteShortenedKey(key string) string {

@@ -72,21 +72,21 @@ func TestDecodeRefuses(t *testing.T) {
 		{"a field in a map's values", `{"by_name":{"NAME":{"Path":"x"}}}`, `must be written "path"`},
 		{"a field in an array of maps of slices", `{"deep":[{"7":[{"PATH":""}]}]}`, `must be written "path"`},
 		{"a field in a recursive type", `{"next":{"next":{"Name":"x"}}}`, `must be written "name"`},
-		{"invalid UTF-8 in a value", "{\"name\":\"a\xff\"}", "at byte 10: invalid UTF-8"},
-		{"invalid UTF-8 in a key", "{\"\xc0\x80\":1}", "at byte 2: invalid UTF-8"},
-		{"an encoded surrogate", "\"\xed\xa0\x80\"", "at byte 1: invalid UTF-8"},
-		{"a high surrogate alone", `{"name":"\ud800"}`, "at byte 9: half of a surrogate pair"},
-		{"a high surrogate before text", `{"name":"\ud800abcdefgh"}`, "half of a surrogate pair"},
-		{"a high surrogate before another escape", `{"name":"\ud800\n"}`, "half of a surrogate pair"},
-		{"two high surrogates", `{"name":"\ud800\ud800"}`, "half of a surrogate pair"},
-		{"a low surrogate alone", `{"\udc00":1}`, "at byte 2: half of a surrogate pair"},
+		{"invalid UTF-8 in a value", "{\"name\":\"a\xff\"}", "at byte 10: wrong syntax"},
+		{"invalid UTF-8 in a key", "{\"\xc0\x80\":1}", "at byte 2: wrong syntax"},
+		{"an encoded surrogate", "\"\xed\xa0\x80\"", "at byte 1: wrong syntax"},
+		{"a high surrogate alone", `{"name":"\ud800"}`, "at byte 9: wrong syntax"},
+		{"a high surrogate before text", `{"name":"\ud800abcdefgh"}`, "at byte 9: wrong syntax"},
+		{"a high surrogate before another escape", `{"name":"\ud800\n"}`, "at byte 9: wrong syntax"},
+		{"two high surrogates", `{"name":"\ud800\ud800"}`, "at byte 9: wrong syntax"},
+		{"a low surrogate alone", `{"\udc00":1}`, "at byte 2: wrong syntax"},
 		{"depth 17", `{"any":` + nested(16) + `}`, "at byte 22: more than 16"},
 		{"a very deep value", nested(9000), "at byte 16: more than 16"},
-		{"a depth that the library refuses", nested(20000), "wrong syntax"},
-		{"a wrong type", `{"name":1}`, `number for "name" does not fit string`},
+		{"a depth that the library refuses", nested(20000), "at byte 16: more than 16"},
+		{"a wrong type", `{"name":1}`, `value of "name" does not fit string`},
 		{"a wrong type, inside", `{"list":[{"path":[]}]}`, `path" does not fit string`},
-		{"a number that does not fit", `{"size":9223372036854775808}`, `number for "size" does not fit int64`},
-		{"a fraction for an integer", `{"size":1.0}`, `number for "size" does not fit int64`},
+		{"a number that does not fit", `{"size":9223372036854775808}`, `value of "size" does not fit int64`},
+		{"a fraction for an integer", `{"size":1.0}`, `value of "size" does not fit int64`},
 		{"a field's own error", `{"peer":"x"}`, "bad JSON: "},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -164,6 +164,7 @@ func TestDecodeErrorsAreShort(t *testing.T) {
 		`{"size":` + long + `}`,
 		`{"` + long + `":1,"` + long + `":1}`,
 		`{"by_name":{"` + long + `":{"path":1}}}`,
+		`{"` + long + `":x}`,
 	} {
 		var m strictMessage
 		if err := Decode([]byte(data), &m); err == nil || len(err.Error()) > 300 {
@@ -219,6 +220,17 @@ func TestDecodeIsLinear(t *testing.T) {
 		}
 		if took := time.Since(start); took > 2*time.Minute {
 			t.Errorf("%s: took %v", name, took)
+		}
+	}
+}
+
+func BenchmarkDecode(b *testing.B) {
+	data := []byte(`{"name":"photos/2026/IMG_0001.jpg","size":4812345,"kind":"file","inner":{"path":"a/b"},` +
+		`"list":[{"path":"one"},{"path":"two"}],"attrs":{"note":"from the holidays"},"later":[1,2,3]}`)
+	b.SetBytes(int64(len(data)))
+	for b.Loop() {
+		if err := Decode(data, new(strictMessage)); err != nil {
+			b.Fatal(err)
 		}
 	}
 }
