@@ -16,14 +16,13 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, windows-latest]
-        go: ["1.26", stable] # the oldest and the newest Go that the README allows
     runs-on: ${{ matrix.os }}
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-go@v7
         with:
-          go-version: ${{ matrix.go }}
+          go-version: "1.27"
       - run: go test ./...
 
   checks:
@@ -32,12 +31,15 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 150
     container:
-      image: golang:1.26-bookworm # .ci/install needs Debian
+      image: golang:1.27-bookworm # .ci/install needs Debian
       options: --privileged --init # for network namespaces and mounts
     steps:
       - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # compat builds earlier commits
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
       - uses: actions/cache@v6
         with:
           path: |

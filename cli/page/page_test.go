@@ -74,7 +74,7 @@ func TestPageIsBuiltFromItsSources(t *testing.T) {
 func TestModulesOfThePage(t *testing.T) {
 	needModules(t)
 	// Without the flag, a timer that a test leaves behind keeps node running.
-	if out, err := exec.Command("node", "--test", "--test-force-exit", "src/").CombinedOutput(); err != nil {
+	if out, err := exec.Command("node", "--test", "--test-force-exit", "src/**/*.test.js").CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}
 }

@@ -4,7 +4,7 @@
 #	docker build -f cli/release/Dockerfile -t p2pshare .
 #
 # p2pshare help manual daemon explains how to run it.
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 ARG VERSION=
 WORKDIR /source
 COPY . .

@@ -59,7 +59,7 @@ func TestMacProgramsHaveAUUID(t *testing.T) {
 	testset.Long(t, "compiles the runtime for macOS")
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"go.mod":               "module " + module + "\n\ngo 1.26\n",
+		"go.mod":               "module " + module + "\n\ngo 1.27\n",
 		"cli/p2pshare/main.go": "package main\n\nfunc main() {}\n",
 	} {
 		if err := os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755); err != nil {
@@ -106,12 +106,12 @@ func TestCheckFindsWhatComesFromThisMachine(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	write("here/source/go.mod", "module "+module+"\n\ngo 1.26\n\nrequire outside.example v0.0.0\n\nreplace outside.example => ../../outside\n")
+	write("here/source/go.mod", "module "+module+"\n\ngo 1.27\n\nrequire outside.example v0.0.0\n\nreplace outside.example => ../../outside\n")
 	write("here/source/LICENSE", "ours")
 	write("here/source/CHANGELOG.md", "new")
 	write("here/source/cli/p2pshare/main.go", "package main\n\nimport \"outside.example\"\n\nfunc main() { println(outside.Name) }\n")
 	for place, name := range map[string]string{"": "here", "tmp/": "hers"} {
-		write(place+"outside/go.mod", "module outside.example\n\ngo 1.26\n")
+		write(place+"outside/go.mod", "module outside.example\n\ngo 1.27\n")
 		write(place+"outside/LICENSE", "theirs")
 		write(place+"outside/name.go", "package outside\n\nconst Name = \""+name+"\"\n")
 	}

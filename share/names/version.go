@@ -8,7 +8,7 @@ import (
 	"golang.org/x/text/unicode/rangetable"
 )
 
-// knownCharacters are those of Unicode 15.0, the version of the protocols. Go 1.27 brings newer tables, with which a
+// knownCharacters are those of Unicode 15.0, the version of the protocols. Go has newer tables, with which a
 // folder could get another content ID, and a name other keys. Unicode never changes the forms of a character that it has
 // assigned, so it is enough to treat newer characters as unassigned.
 var knownCharacters = rangetable.Assigned("15.0.0")

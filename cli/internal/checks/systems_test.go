@@ -43,7 +43,7 @@ func TestTypesAreCheckedForTheGivenSystem(t *testing.T) {
 	}
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"go.mod":           "module example\n\ngo 1.26\n",
+		"go.mod":           "module example\n\ngo 1.27\n",
 		"a.go":             "package example\n\nvar here = system\n",
 		"a_linux.go":       "package example\n\nimport \"syscall\"\n\nvar system = syscall.Dup2\n", // only on some processors
 		"a_windows.go":     "package example\n\nvar system = 1\n",

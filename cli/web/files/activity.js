@@ -154,7 +154,7 @@ export function draw() {
     days.set(day, [...days.get(day) ?? [], row])
   }
   keyed($('activity-days'), [...days], ([day]) => day, makeDay)
-  $('activity').hidden = !canClear && $('activity-off').hidden
+  $('activity').hidden = !canClear && Boolean($('activity-off').hidden)
   $('activity-clear').hidden = !canClear
   $('activity-more').hidden = rows.length <= shownMax
 }

@@ -55,5 +55,5 @@ export function makeCodeFold(offer, name, parts) {
 
 const outlines = { message: 'M4 5h16v11h-9l-4 4v-4H4Z', request: 'M12 4v11M7.5 10.5 12 15l4.5-4.5M5 19h14' }
 
-/** @type {(name: keyof outlines) => HTMLElement} makeRowIcon returns the icon of a row that has no file. */
+/** @type {(name: keyof typeof outlines) => HTMLElement} makeRowIcon returns the icon of a row that has no file. */
 export const makeRowIcon = name => h('span', { class: 'fv-icon' }, svg('svg', { viewBox: '0 0 24 24', 'aria-hidden': 'true' }, svg('path', { d: outlines[name] })))

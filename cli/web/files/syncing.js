@@ -20,7 +20,7 @@ export function start() {
     if (folder) await invite(folder.path)
   }))
   $('join-open').addEventListener('click', () => {
-    showForm($('join-card').hidden)
+    showForm(Boolean($('join-card').hidden))
     $('join').code.focus()
   })
   $('join').addEventListener('submit', act(() => {

@@ -28,12 +28,6 @@ import { Presence } from './presence.js'
 import { Shares } from './serve.js'
 import { talk } from './streams.js'
 
-// libp2p needs this function, which Node.js 20 lacks.
-Promise.withResolvers ??= function () {
-  const settle = {}
-  return Object.assign(settle, { promise: new this((resolve, reject) => Object.assign(settle, { resolve, reject })) })
-}
-
 const seed = randomBytes(32)
 const self = identity(seed)
 const say = event => console.log(JSON.stringify(event))

@@ -42,7 +42,7 @@ export class ChannelStream extends Stream {
       this.flush()
     }
     channel.onmessage = ({ data }) => this.#receive(data)
-    /** Resolves when the stream can be used. */
+    /** @type {Promise<void>} Resolves when the stream can be used. */
     this.opened = new Promise((resolve, reject) => {
       if (channel.readyState === 'open') resolve()
       channel.onopen = () => {
@@ -250,7 +250,7 @@ export class Dialer {
     const found = []
     await new Promise(resolve => {
       const timer = setTimeout(resolve, gatherMax)
-      const stop = () => { clearTimeout(timer); resolve() }
+      const stop = () => { clearTimeout(timer); resolve(undefined) }
       this.#pc.onicecandidate = ({ candidate }) => {
         if (!candidate?.candidate) return stop()
         // Firefox has the fields of a candidate only since version 126. Source of the text: RFC 8839, section 5.1.
