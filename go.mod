@@ -2,6 +2,8 @@ module github.com/p2pshare/p2pshare
 
 go 1.27.0
 
+ignore node_modules // some modules of the linter for JavaScript contain Go files
+
 require (
 	filippo.io/age v1.4.0
 	github.com/BurntSushi/toml v1.6.0
