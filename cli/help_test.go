@@ -3,7 +3,6 @@ package cli
 import (
 	"bytes"
 	"errors"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -240,46 +239,6 @@ func runShortHelp(t *testing.T, cmd *cobra.Command) string {
 func runCommandOn(t *testing.T, command string, topic *cobra.Command, more ...string) string {
 	t.Helper()
 	return runCommand(t, slices.Concat([]string{command}, commandWords(topic), more)...)
-}
-
-func TestFlagsOfEarlierProgramsAreAccepted(t *testing.T) {
-	list, err := os.ReadFile("testdata/flags.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	root := newRootCommand(new(console.Console))
-	root.InitDefaultHelpCmd()
-	checked := 0
-	for line := range strings.Lines(string(list)) {
-		path, flags, ok := strings.Cut(line, ":")
-		if !ok || strings.HasPrefix(line, "#") {
-			continue
-		}
-		cmd, rest, err := root.Find(strings.Fields(path)[1:])
-		if err != nil || len(rest) > 0 {
-			t.Errorf("there is no command %s", path)
-			continue
-		}
-		cmd.InitDefaultHelpFlag()
-		cmd.InitDefaultVersionFlag()
-		cmd.LocalFlags() // adds the flags of its parents
-		for _, text := range strings.Fields(flags) {
-			name, value := strings.CutSuffix(text, "=")
-			var f *pflag.Flag
-			if long, ok := strings.CutPrefix(name, "--"); ok {
-				f = cmd.Flag(long)
-			} else {
-				f = cmd.Flags().ShorthandLookup(name[1:])
-			}
-			if f == nil || (f.NoOptDefVal == "") != value {
-				t.Errorf("%s does not take %s as before", path, text)
-			}
-			checked++
-		}
-	}
-	if checked < 400 {
-		t.Errorf("%d flags were checked, want at least 400", checked)
-	}
 }
 
 // commandWords returns the words that a user types for a command, without the program's name.

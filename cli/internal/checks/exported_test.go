@@ -18,43 +18,55 @@ import (
 	"github.com/p2pshare/p2pshare/node/testset"
 )
 
-var promise = flag.String("promise", "", "add the unmarked exported names of the checkout in this `directory` to "+promisedFile)
+var promise = flag.String("promise", "", "add the names in this `file`, one in each line, to "+promisedFile)
 
-// promisedFile has a line for each exported name of a released version, in all packages that other programs can import. A name with
-// ownMark is not added to it, but stays in it if it was released without the mark.
+// promisedFile describes the names that the user docs of the last release show, and those that a program needs to use them.
 const promisedFile = "testdata/exported.txt"
 
-// TestExportedNamesStay checks that programs for earlier versions still compile, and that their JSON stays the same.
+// TestExportedNamesStay checks that programs that follow these docs still compile, and that their JSON stays the same.
 func TestExportedNamesStay(t *testing.T) {
 	testset.Long(t, "reads the source of all dependencies")
 	file, err := filepath.Abs(promisedFile)
 	if err != nil {
 		t.Fatal(err)
 	}
-	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
+	promised := readLines(t, file)
+	breaks := readBreaks(t)
+	var added []string
+	if *promise != "" {
+		added = readLines(t, *promise)
 	}
-	promised := slices.Collect(strings.Lines(string(text)))
-	t.Chdir(cmp.Or(*promise, root))
-	marked, _ := readMarks(t, ".")
+
+	t.Chdir(root)
 	packages, err := loadTypes("linux", "amd64", module+"/...")
 	if err != nil {
 		t.Fatal(err)
 	}
-	present := describeAPI(packages, promised, marked)
+	present := describeAPI(packages, slices.Concat(promised, added))
 	for _, line := range promised {
-		if !present.lines[line] {
+		if !present[line] && breaks[line] == "" {
 			t.Errorf("removed or changed: %s", line)
 		}
 	}
-	if *promise != "" && !t.Failed() {
-		promised = append(promised, present.listUnmarked()...)
-		slices.Sort(promised)
-		if err := os.WriteFile(file, []byte(strings.Join(slices.Compact(promised), "")), 0o644); err != nil {
-			t.Fatal(err)
+	if added == nil || t.Failed() {
+		return
+	}
+
+	for line := range present {
+		if slices.Contains(added, nameIn(line)) {
+			promised = append(promised, line)
 		}
 	}
+	slices.Sort(promised)
+	if err := os.WriteFile(file, []byte(strings.Join(slices.Compact(promised), "\n")+"\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// nameIn returns the name that a line of promisedFile is about.
+func nameIn(line string) string {
+	name, _, _ := strings.Cut(line, " ")
+	return name
 }
 
 func TestOnlyBreakingChangesRemoveLines(t *testing.T) {
@@ -65,11 +77,11 @@ func TestOnlyBreakingChangesRemoveLines(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p, err := new(types.Config).Check(module+"/p", files, []*ast.File{f}, nil)
+		p, err := new(types.Config).Check(module+"/share", files, []*ast.File{f}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return describeAPI(map[string]*types.Package{p.Path(): p}, promised, nil).lines
+		return describeAPI(map[string]*types.Package{p.Path(): p}, promised)
 	}
 	promised := slices.Sorted(maps.Keys(describe(before, nil)))
 	for _, c := range []struct {
@@ -104,44 +116,39 @@ type apiDescription struct {
 
 	// literals has the aliases for struct literals, which let go doc show the same fields in two packages. Each counts as a type.
 	literals []*types.TypeName
-	marks    marks
-	declared map[string]string // the name under which a type or a method is declared, by the name that describes it
 }
 
-// describeAPI returns a line for each fact. A type with several names keeps the one that the sorted lines in promised use.
-func describeAPI(packages map[string]*types.Package, promised []string, marked marks) apiDescription {
+// describeAPI returns a line for each fact. A type with several names is described by the one whose members are promised.
+func describeAPI(packages map[string]*types.Package, promised []string) map[string]bool {
 	exported := listExported(packages)
-	d := apiDescription{names: map[*types.TypeName]string{}, lines: map[string]bool{}, marks: marked, declared: map[string]string{}}
+	d := apiDescription{names: map[*types.TypeName]string{}, lines: map[string]bool{}}
 	sorted := slices.Sorted(maps.Keys(exported))
 	for _, name := range sorted {
 		if alias, isType := exported[name].(*types.TypeName); isType && isStructLiteral(alias.Type()) {
 			d.literals = append(d.literals, alias)
 		}
 	}
-	rank := func(name string) int {
-		_, isPromised := slices.BinarySearch(promised, name+" type\n")
-		switch {
-		case isPromised:
-			return 0
-		case !marked.cover(name):
-			return 1
+
+	weights := map[string]int{}
+	for _, line := range promised {
+		if name := nameIn(line); exported[name] == nil {
+			owner, _, _ := strings.CutLast(name, ".")
+			weights[owner] += len(promised)
+		} else if !strings.HasPrefix(line, name+" = ") {
+			weights[name]++
 		}
-		return 2
 	}
-	slices.SortStableFunc(sorted, func(a, b string) int { return rank(a) - rank(b) })
+	slices.SortStableFunc(sorted, func(a, b string) int { return weights[b] - weights[a] })
 	for _, name := range sorted {
 		if t := d.findOwnType(exported[name]); t != nil {
 			d.names[t] = cmp.Or(d.names[t], name)
-			d.declared[name] = declaredName(t)
 		}
 	}
+
 	for name, object := range exported {
 		switch object.(type) {
 		case *types.Const:
 			d.add("%s const %s", name, d.format(object.Type()))
-			if t := ownNamedType(object.Type()); t != nil { // it shares the mark of its type
-				d.declared[name] = declaredName(t)
-			}
 		case *types.Var:
 			d.add("%s var %s", name, d.format(object.Type()))
 		case *types.Func:
@@ -154,25 +161,7 @@ func describeAPI(packages map[string]*types.Package, promised []string, marked m
 			}
 		}
 	}
-	return d
-}
-
-// listUnmarked returns the lines about the names that are meant for other programs.
-func (d apiDescription) listUnmarked() (lines []string) {
-	for line := range d.lines {
-		name, _, _ := strings.Cut(line, " ")
-		dot := strings.LastIndex(name, ".")
-		spellings := []string{name, d.declared[name], d.declared[name[:dot]] + name[dot:]}
-		if !slices.ContainsFunc(spellings, d.marks.cover) {
-			lines = append(lines, line)
-		}
-	}
-	return lines
-}
-
-// declaredName returns a name such as share/names.Path.
-func declaredName(t *types.TypeName) string {
-	return strings.TrimPrefix(t.Pkg().Path(), module+"/") + "." + t.Name()
+	return d.lines
 }
 
 func isStructLiteral(t types.Type) bool {
@@ -198,12 +187,15 @@ func (d apiDescription) findLiteral(t types.Type) *types.TypeName {
 	return nil
 }
 
-// listExported returns the exported objects of our importable packages, by names such as share/names.Path.
+// libraryPackages are those that embedding.md names.
+var libraryPackages = []string{"node", "share", "share/content", "share/names", "share/report", "coord", "coord/report"}
+
+// listExported returns the exported objects of the library, by names such as share/names.Path.
 func listExported(packages map[string]*types.Package) map[string]types.Object {
 	exported := map[string]types.Object{}
 	for _, p := range packages {
 		dir, ours := strings.CutPrefix(p.Path(), module+"/")
-		if !ours || p.Name() == "main" || strings.Contains(dir, "/internal/") {
+		if !ours || !slices.Contains(libraryPackages, dir) {
 			continue
 		}
 		for _, name := range p.Scope().Names() {
@@ -229,7 +221,7 @@ func ownTypeOf(object types.Object) *types.TypeName {
 }
 
 func (d apiDescription) add(format string, args ...any) {
-	d.lines[fmt.Sprintf(format+"\n", args...)] = true
+	d.lines[fmt.Sprintf(format, args...)] = true
 }
 
 func (d apiDescription) addType(name string, t types.Type) {
@@ -243,9 +235,6 @@ func (d apiDescription) addType(name string, t types.Type) {
 	ofValue := types.NewMethodSet(t)
 	for m := range types.NewMethodSet(types.NewPointer(t)).Methods() {
 		method := m.Obj().(*types.Func)
-		if of := receiverOf(method); of != nil {
-			d.declared[name+"."+method.Name()] = declaredName(of) + "." + method.Name()
-		}
 		switch {
 		case !method.Exported():
 		case ofValue.Lookup(nil, method.Name()) == nil:
@@ -254,23 +243,6 @@ func (d apiDescription) addType(name string, t types.Type) {
 			d.add("%s.%s %s", name, method.Name(), d.format(m.Type()))
 		}
 	}
-}
-
-// receiverOf returns the type of this module that declares a method, or nil.
-func receiverOf(method *types.Func) *types.TypeName {
-	t := method.Signature().Recv().Type()
-	if pointer, ok := t.(*types.Pointer); ok {
-		t = pointer.Elem()
-	}
-	return ownNamedType(t)
-}
-
-// ownNamedType returns the name of t if it is a type of this module, or nil.
-func ownNamedType(t types.Type) *types.TypeName {
-	if named, ok := types.Unalias(t).(*types.Named); ok {
-		return ownTypeOf(named.Obj())
-	}
-	return nil
 }
 
 func (d apiDescription) addFields(name string, t types.Type) {
@@ -359,7 +331,6 @@ func (d apiDescription) nameOf(t *types.TypeName) string {
 		return t.Pkg().Name() + "." + t.Name()
 	case d.names[t] == "":
 		d.names[t] = "internal." + t.Name()
-		d.declared[d.names[t]] = declaredName(t)
 		d.addType(d.names[t], t.Type())
 	}
 	return d.names[t]
