@@ -24,8 +24,6 @@
 // for the settings. connect.Run then connects it to the running daemon, or starts a peer in this process. In both cases
 // the command sends its requests through package control, and prints progress and results on the console. Run turns the
 // command's error into a line, a hint and an exit code.
-//
-// It is for p2pshare itself, and may change.
 package cli
 
 import (

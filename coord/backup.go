@@ -398,7 +398,7 @@ func chooseEpochSigningKey(f record.File, recovery ed25519.PrivateKey, own crypt
 }
 
 // IsRecoveryKey reports whether seed is that of the recovery key of a group in which this peer is a member; see
-// share.Config.IsKey. It is for p2pshare itself, and may change.
+// share.Config.IsKey.
 func (c *Coord) IsRecoveryKey(seed [32]byte) bool {
 	return slices.ContainsFunc(c.Groups(), func(g *Group) bool {
 		founded, err := record.OpenFounding(g.groupFile().Record)

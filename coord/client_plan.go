@@ -33,18 +33,17 @@ func (cl *Client) Plan(ctx context.Context, p Proposal) (plan Plan, before, afte
 
 		KeepsOneVoter: st.KeepsOneVoter,
 
-		Up:      map[Peer]bool{},
-		Ready:   map[Peer]bool{},
-		Behind:  map[Peer]bool{},
-		Earlier: map[Peer]bool{},
+		Up:       map[Peer]bool{},
+		Ready:    map[Peer]bool{},
+		Behind:   map[Peer]bool{},
+		Outdated: map[Peer]bool{},
 	}
 	for begun := time.Now(); ; {
 		for p, own := range cl.Poll(ctx, before) {
 			v.Up[p] = true
 			v.Ready[p] = lead.IsReady(own, st.Commit)
 			v.Behind[p] = lead.IsBehind(own, st.Commit)
-			v.Earlier[p] = !own.KeepsVotersOdd
-			v.PromotesLate = v.PromotesLate || (p == st.Leader && !own.PromotesFirst)
+			v.Outdated[p] = own.IsOutdated()
 		}
 		if !v.CatchingUp() || time.Since(begun) > readyWait {
 			break

@@ -235,8 +235,6 @@ func (cl *Client) Members(ctx context.Context, o ReadOptions) ([]Member, Freshne
 }
 
 // AnyMemberStoresNothing reports whether any member stores no replicas, as far as this peer knows.
-//
-// It is for p2pshare itself, and may change.
 func (cl *Client) AnyMemberStoresNothing(ctx context.Context) bool {
 	members, _, err := cl.Members(ctx, ReadOptions{Stale: true})
 	return err == nil && slices.ContainsFunc(members, func(m Member) bool { return m.NoStore })
@@ -352,7 +350,7 @@ func (cl *Client) PinsOf(ctx context.Context, ids []content.ID, o ReadOptions, e
 	}
 }
 
-// WeakestPins returns some of the pins that lack replicas, the worst first. A leader of version 0.1.0 returns its first page instead.
+// WeakestPins returns some of the pins that lack replicas, the worst first.
 func (cl *Client) WeakestPins(ctx context.Context) ([]Pin, error) {
 	a, err := cl.sendReadRequest(ctx, wire.Request{Op: wire.OpPins, Weakest: true})
 	return a.Pins, err
@@ -461,18 +459,4 @@ func (cl *Client) askReplicaStatus(ctx context.Context, p Peer, ids []content.ID
 		return nil
 	}
 	return a.Holding
-}
-
-// Planned returns the members that should store the content, according to this peer's state.
-func (c *Coord) Planned(group GroupID, id content.ID) (holders []Peer, err error) {
-	if err := c.life.Err(); err != nil {
-		return nil, err
-	}
-	n, err := c.activeRaftNode(group)
-	if err != nil {
-		return nil, err
-	}
-	_, plan := n.Plan()
-	placement, _ := plan.Place(id)
-	return placement.Holders, nil
 }

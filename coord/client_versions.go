@@ -64,7 +64,7 @@ func (cl *Client) Versions(ctx context.Context, name share.Name) (Versions, erro
 // glanceWait is how long the members have to answer GlanceAtVersions.
 const glanceWait = 500 * time.Millisecond
 
-// GlanceAtVersions is like Versions, but waits less long for members that are offline. It is for p2pshare itself, and may change.
+// GlanceAtVersions is like Versions, but waits less long for members that are offline.
 func (cl *Client) GlanceAtVersions(ctx context.Context, name share.Name) (Versions, error) {
 	return cl.pollVersions(ctx, name, glanceWait)
 }
@@ -137,8 +137,7 @@ type versionPoll struct {
 	cl            *Client
 	now           currentVersion
 	lookup        string
-	history       []Binding // as far as this peer knows it; members before 0.3.0 answer only about these
-	endsAtCurrent bool      // stop asking when a device has the current version
+	endsAtCurrent bool // stop asking when a device has the current version
 
 	endsAtOriginal bool // stop asking when a member knows the modes and times of the current version
 
@@ -158,13 +157,7 @@ func (cl *Client) newVersionPoll(name share.Name, now currentVersion) *versionPo
 	p := &versionPoll{cl: cl, now: now, lookup: name.Lookup(), found: map[versionKey]*Version{}}
 	p.result.Declined = map[Peer][]content.ID{}
 	if now.IsCurrent {
-		p.history = []Binding{now.Binding}
 		p.found[versionKey{now.ID, now.Version.Index}] = new(now.Version)
-	}
-	for _, b := range cl.History(string(name)) {
-		if !b.ID.IsZero() && b.Index != now.Version.Index {
-			p.history = append(p.history, b)
-		}
 	}
 	return p
 }
@@ -173,8 +166,8 @@ func (p *versionPoll) askMembers(ctx context.Context, wait time.Duration) {
 	ctx, stop := context.WithTimeout(ctx, wait)
 	defer stop()
 	request := wire.Request{Op: wire.OpHolding, Lookup: p.lookup}
-	for _, b := range p.history {
-		request.IDs = append(request.IDs, b.ID)
+	if p.now.IsCurrent {
+		request.IDs = []content.ID{p.now.ID}
 	}
 	members, opening := p.cl.listAllMembers()
 	var pinner sync.WaitGroup
@@ -273,14 +266,8 @@ func (p *versionPoll) addAnswer(member Peer, a wire.Answer, isValid bool) (found
 		p.result.Silent = append(p.result.Silent, member)
 		return false
 	}
-	if !a.KeepsVersions {
+	if a.IsOutdated() {
 		p.result.Outdated = append(p.result.Outdated, member)
-	}
-	if a.CopiesVersions {
-		p.result.Copying = append(p.result.Copying, member)
-	}
-	if a.KeepsFirst {
-		p.result.Keeping = append(p.result.Keeping, member)
 	}
 	p.result.IsFirstDeleted = p.result.IsFirstDeleted || a.FirstDeleted
 	p.result.IsMakingRoom = p.result.IsMakingRoom || a.MakingRoom
@@ -288,9 +275,6 @@ func (p *versionPoll) addAnswer(member Peer, a wire.Answer, isValid bool) (found
 	p.result.Declined[member] = a.Declined
 	for _, b := range a.Unpins[:min(len(a.Unpins), pinset.MembersMax)] {
 		p.result.Unpins = append(p.result.Unpins, Binding{Name: p.lookup, By: b.By, Index: b.Index})
-	}
-	if a.Cramped {
-		p.result.Cramped = append(p.result.Cramped, member)
 	}
 	for _, v := range a.Versions {
 		p.addCopy(v, member)
@@ -301,13 +285,9 @@ func (p *versionPoll) addAnswer(member Peer, a wire.Answer, isValid bool) (found
 			known.Damaged = addMemberOnce(known.Damaged, member)
 		}
 	}
-	for i, x := range a.Holding {
-		b := p.history[i]
-		isCurrent := b == p.now.Binding
-		if x.Verified > 0 && (isCurrent || !a.KeepsVersions) {
-			p.addCopy(Version{Binding: b, Original: x.LastSource.OriginalOf(share.Name(b.Name)).String()}, member)
-		}
-		p.foundCurrent = p.foundCurrent || (isCurrent && x.Verified > 0)
+	if len(a.Holding) > 0 && a.Holding[0].Verified > 0 {
+		p.addCopy(Version{Binding: p.now.Binding, Original: a.Holding[0].LastSource.OriginalOf(share.Name(p.now.Name)).String()}, member)
+		p.foundCurrent = true
 	}
 	return p.foundCurrent
 }
@@ -345,7 +325,7 @@ func (p *versionPoll) addVersion(v Version) *Version {
 	}
 
 	known := p.found[key]
-	known.IsRemoved = known.IsRemoved && (v.IsRemoved || !p.now.IsCurrent) // a member of another release may keep it
+	known.IsRemoved = known.IsRemoved && (v.IsRemoved || !p.now.IsCurrent) // another member may keep it
 	known.IsFirst = known.IsFirst || v.IsFirst
 	known.Original = cmp.Or(known.Original, v.Original)
 	return known
@@ -378,11 +358,8 @@ func (p *versionPoll) listVersions() Versions {
 	for _, d := range result.Displaced {
 		slices.Sort(d.Members)
 	}
-	slices.Sort(result.Keeping)
 	slices.Sort(result.Silent)
 	slices.Sort(result.Outdated)
-	slices.Sort(result.Copying)
-	slices.Sort(result.Cramped)
 	return result
 }
 
@@ -405,22 +382,16 @@ func isRepeatedBy(v, newer Version) bool {
 }
 
 // PlaceBeside returns the Source with which the members that store the previous version of a name also get the new one. They
-// then download and store only what it adds. Members before 0.3.0 would compute another plan, so the result is o.Source unless
-// all members have shown that they are newer, now or for the previous version.
-func (cl *Client) PlaceBeside(ctx context.Context, o PinOptions, previous Pin) *Source {
+// then download and store only what it adds.
+func (cl *Client) PlaceBeside(o PinOptions, previous Pin) *Source {
 	members, _ := cl.listAllMembers()
 	if o.Source == nil || len(previous.Holders) >= len(members) {
 		return o.Source
 	}
-	poll := cl.newVersionPoll(o.Name, currentVersion{})
-	poll.askMembers(ctx, wire.PollWait)
+
 	key, wasPlacedBeside := previous.Source.PlacementKey()
 	if !wasPlacedBeside {
 		key = previous.ID
-	}
-	areAllNew := len(poll.result.Outdated) == 0 && (wasPlacedBeside || len(poll.result.Silent) == 0)
-	if !areAllNew {
-		return o.Source
 	}
 	return o.Source.WithPlacementKey(key)
 }

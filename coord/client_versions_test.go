@@ -28,7 +28,7 @@ func (w *world) pinVersion(i int, g GroupID, text string, size int64, replicas i
 		if err != nil {
 			w.t.Fatal(err)
 		}
-		o.Source = cl.PlaceBeside(ctx, o, previous[0])
+		o.Source = cl.PlaceBeside(o, previous[0])
 	}
 	if _, err := cl.Pin(ctx, o); err != nil {
 		w.t.Fatal(err)

@@ -124,7 +124,7 @@ func (cl *Client) askAllToDiscard(ctx context.Context, request wire.Request) (si
 	var mu sync.Mutex
 	forEachConcurrently(members, wire.PollsMax, func(m Member) {
 		id, err := peer.Decode(string(m.Peer))
-		if err == nil { // members with an older version answer with an error, and delete the replicas after ten seconds
+		if err == nil {
 			_, err = cl.askMember(ctx, cl.memberAddrInfo(id), o, request)
 		}
 		if err != nil {
@@ -156,7 +156,7 @@ func (cl *Client) Invite(ctx context.Context, as Admission, ttl time.Duration) (
 }
 
 // KeepMajority makes Remove, Leave and RevokeVote fail with ErrConflict if they would leave too few voters online. Plan
-// predicts that, but a voter may go offline in between. A leader up to 0.5.0 does not check it.
+// predicts that, but a voter may go offline in between.
 func (cl *Client) KeepMajority() { cl.keepsMajority.Store(true) }
 
 // Remove removes a member, whether it is online or not. For this peer itself, it is Leave.
@@ -211,7 +211,7 @@ func (cl *Client) Revoke(ctx context.Context, p peer.ID, role Roles) error {
 }
 
 // GrantVote lets a member vote. It gets the vote as soon as the number of voters can stay odd, also if Status.KeepsOneVoter
-// was set. A leader of version 0.1.0 answers GrantVote and RevokeVote with ErrInvalid.
+// was set.
 func (cl *Client) GrantVote(ctx context.Context, p peer.ID) error {
 	_, err := cl.sendChange(ctx, wire.Request{Op: wire.OpVote, Peer: Peer(p.String())})
 	return err

@@ -142,8 +142,6 @@ import (
 type Config struct {
 	// Dir is the parent of the directory "groups". Empty: the node's data directory.
 	Dir string
-	// Timing has no effect any more, because the same timeouts fit local networks and the internet.
-	Timing Timing
 	// Store stores this peer's replicas. *share.Library implements it. Nil: this peer stores no replicas.
 	Store Store
 	// Scrub is the time between two verifications of a replica, at least ScrubMin. 0: ScrubDefault. Each
@@ -158,15 +156,6 @@ type Config struct {
 	// Log receives messages for operators. Nil: no messages.
 	Log *slog.Logger
 }
-
-// Timing is the type of Config.Timing.
-type Timing int
-
-// The values of Timing.
-const (
-	LAN Timing = iota
-	WAN
-)
 
 // simSettings has settings that only simulations change, for example to use smaller logs or another transport for
 // Raft.
@@ -221,9 +210,6 @@ func Open(n *node.Node, config Config) (*Coord, error) {
 	config.Dir = cmp.Or(config.Dir, n.Dir())
 	if config.Dir == "" {
 		return nil, errors.New("coord: Config.Dir is empty, and so is the node's: groups need a folder")
-	}
-	if config.Timing < LAN || config.Timing > WAN {
-		return nil, fmt.Errorf("coord: Config.Timing is %d, want LAN or WAN", config.Timing)
 	}
 	c := &Coord{node: n, me: pinset.Peer(n.ID().String()), config: config, dir: filepath.Join(config.Dir, record.Dir),
 		log: cmp.Or(config.Log, slog.New(slog.DiscardHandler)), wall: time.Now,

@@ -149,8 +149,6 @@ func (c *Coord) refreshFollower(ctx context.Context, f *follower.Follower) error
 }
 
 // FindPinGroup returns the ID of the first known group that has pinned a content, and has p as a member. It asks no other peer.
-//
-// It is for p2pshare itself, and may change.
 func (c *Coord) FindPinGroup(p peer.ID, id content.ID) (group string, ok bool) {
 	for _, k := range c.Known() {
 		if cl := c.Client(k.ID); cl.knowsMember(p) && cl.knowsPin(id) {
@@ -169,8 +167,6 @@ func (cl *Client) knowsMember(p peer.ID) (isMember bool) {
 }
 
 // PinSources returns the other members of this peer's groups that have pinned a content. It asks no other peer.
-//
-// It is for p2pshare itself, and may change.
 func (c *Coord) PinSources(id content.ID) (members []peer.AddrInfo) {
 	for _, k := range c.Known() {
 		if cl := c.Client(k.ID); cl.knowsPin(id) {
@@ -181,7 +177,7 @@ func (c *Coord) PinSources(id content.ID) (members []peer.AddrInfo) {
 }
 
 // MayNeedReplica reports whether a group has pinned a content, or can't say that now. The parts of such a replica may be the
-// last ones. It is for p2pshare itself, and may change.
+// last ones.
 func (c *Coord) MayNeedReplica(id content.ID) bool {
 	isPinned := slices.ContainsFunc(c.Groups(), func(g *Group) bool { return c.Client(g.ID()).knowsPin(id) })
 	return isPinned || c.isWantedByOtherGroup(nil, id)

@@ -34,8 +34,7 @@ func (c *Coord) Resolve(ctx context.Context, group string, name share.Name) ([]s
 	})
 }
 
-// ResolveCurrent is like Resolve, but returns the version that the name is bound to, even if it has no copy. It is for p2pshare
-// itself, and may change.
+// ResolveCurrent is like Resolve, but returns the version that the name is bound to, even if it has no copy.
 func (c *Coord) ResolveCurrent(ctx context.Context, group string, name share.Name) ([]share.Indexed, error) {
 	return c.resolveInGroups(ctx, group, func(ctx context.Context, k Known) ([]share.Indexed, error) {
 		cl := c.Client(k.ID)
@@ -47,8 +46,7 @@ func (c *Coord) ResolveCurrent(ctx context.Context, group string, name share.Nam
 	})
 }
 
-// ResolveKnown is like Resolve, but does not ask the group to confirm the current version. It is for p2pshare itself, and
-// may change.
+// ResolveKnown is like Resolve, but does not ask the group to confirm the current version.
 func (c *Coord) ResolveKnown(ctx context.Context, group string, name share.Name) ([]share.Indexed, error) {
 	return c.resolveInGroups(ctx, group, func(ctx context.Context, k Known) ([]share.Indexed, error) {
 		cl := c.Client(k.ID)
@@ -61,8 +59,7 @@ func (c *Coord) ResolveKnown(ctx context.Context, group string, name share.Name)
 	})
 }
 
-// ResolveVersions is like Resolve, but returns all versions that Client.Versions lists, for each group the newest first. It is
-// for p2pshare itself, and may change.
+// ResolveVersions is like Resolve, but returns all versions that Client.Versions lists, for each group the newest first.
 func (c *Coord) ResolveVersions(ctx context.Context, group string, name share.Name) ([]share.Indexed, error) {
 	return c.resolveInGroups(ctx, group, func(ctx context.Context, k Known) ([]share.Indexed, error) {
 		cl := c.Client(k.ID)
@@ -178,8 +175,7 @@ func (c *Coord) SearchGroup(ctx context.Context, k Known, match func(share.Name,
 	return c.SearchPrefix(ctx, k, "", match, found)
 }
 
-// SearchPrefix is like SearchGroup, but faster if match only accepts names that have more after this prefix. It is for p2pshare
-// itself, and may change.
+// SearchPrefix is like SearchGroup, but faster if match only accepts names that have more after this prefix.
 func (c *Coord) SearchPrefix(ctx context.Context, k Known, prefix share.Name, match func(share.Name, int64) bool, found func(share.Indexed)) (err error) {
 	ctx, end, err := c.life.Use(ctx)
 	if err != nil {

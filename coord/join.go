@@ -193,7 +193,7 @@ func (c *Coord) Join(ctx context.Context, t Token, name string, o MemberOptions)
 }
 
 // JoinWithNotes is like Join, and calls waiting when it begins to wait for a member that does not respond. predicate is the
-// rest of a sentence that begins with the name of that member. It is for p2pshare itself, and may change.
+// rest of a sentence that begins with the name of that member.
 func (c *Coord) JoinWithNotes(ctx context.Context, t Token, name string, o MemberOptions, waiting func(member peer.ID, predicate string)) (_ *Group, err error) {
 	ctx, end, err := c.life.Use(ctx)
 	if err != nil {

@@ -23,7 +23,7 @@ import (
 	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
-// ErrJoinUnanswered is returned by Join if no member has answered for the group. It is for p2pshare itself, and may change.
+// ErrJoinUnanswered is returned by Join if no member has answered for the group.
 var ErrJoinUnanswered = errors.New("the group does not answer")
 
 // joinWaitNoticed is how long a member may take before the user is told.

@@ -32,7 +32,6 @@ type (
 	PinHealth = report.PinHealth // the state of a pin's replicas, with their progress
 	Pinned    = report.Pinned    // the result of Client.PinPath
 	Plan      = report.Plan      // the effect of a Proposal
-	Problem   = report.Problem   // the reason why a member has no replica
 	Proved    = report.Proved    // the replicas of a pin that were just proved
 	Quorum    = report.Quorum    // the number of voters, and how many of them are online
 	Roles     = report.Roles     // a peer's permissions
@@ -44,8 +43,6 @@ type (
 )
 
 // Unpinned is the result of an UnpinOrder. Package coord/report shows its fields.
-//
-// It is for p2pshare itself, and may change.
 type Unpinned = report.Unpinned
 
 // Change is an entry in the group's log of changes.
@@ -58,9 +55,6 @@ type Change struct {
 	// expiry, it is the number of removed pins and tokens.
 	Subject string `json:"subject,omitempty"`
 }
-
-// MadeBy reports whether an encoded command is the one that made the change c.
-func (c Change) MadeBy(frame []byte) bool { return pinset.Change(c).MadeBy(frame) }
 
 // Proposal is a membership change. If only Peer is set, that peer is removed. If Role is also set, the peer
 // only loses that role. If Admit is set, a new peer joins.
@@ -143,10 +137,6 @@ const (
 // HealthOf computes the state of a pin's replicas from the map that Client.Holdings returns for the pin.
 func HealthOf(p Pin, has map[Peer]Holding) PinHealth { return replica.HealthOf(p, has) }
 
-// ListVolunteers returns the members that try to store a pin although they are no holders: see Holding.Volunteers and StandsIn.
-// It is for p2pshare itself, and may change.
-func ListVolunteers(p Pin, has map[Peer]Holding) []Peer { return replica.ListVolunteers(p, has) }
-
 // ParseLink reads what Link.String returns.
 func ParseLink(s string) (Link, error) { return invite.ParseLink(s) }
 
@@ -157,11 +147,10 @@ func ParseToken(s string) (Token, error) { return invite.ParseToken(s) }
 // what was signed. The caller has to decide whether to trust the signer.
 func VerifyBackup(r io.Reader) (Backup, error) { return backup.Verify(r) }
 
-// SuccessorText describes a member that is invited while Status.KeepsOneVoter is set. It is for p2pshare itself, and may change.
+// SuccessorText describes a member that is invited while Status.KeepsOneVoter is set.
 const SuccessorText = lead.SuccessorText
 
 // IsBookkeeping reports whether the leader has made a change only to remember something, so that people need not see it.
-// It is for p2pshare itself, and may change.
 func IsBookkeeping(c Change) bool { return pinset.Change(c).IsAboutMark() }
 
 // Waiting explains why the learner m has no vote yet. It returns "" if m is not waiting for a vote. The
@@ -245,23 +234,6 @@ const (
 	AsReader  = report.AsReader  // reads
 
 	AsVoterAtOnce = report.AsVoterAtOnce // like AsVoter, but the peer gets its vote at once, although the group may then have an even number of voters
-
-	OpFound    = report.OpFound
-	OpJoin     = report.OpJoin
-	OpMember   = report.OpMember
-	OpRemove   = report.OpRemove
-	OpGrant    = report.OpGrant
-	OpRevoke   = report.OpRevoke
-	OpInvite   = report.OpInvite
-	OpUninvite = report.OpUninvite
-	OpPin      = report.OpPin
-	OpUnpin    = report.OpUnpin
-	OpExpire   = report.OpExpire
-	OpCopies   = report.OpCopies
-	OpAway     = report.OpAway
-	OpSettings = report.OpSettings
-	OpEpoch    = report.OpEpoch
-	OpMark     = report.OpMark
 
 	ExpectNone = report.ExpectNone // there is no binding or pin yet
 	ExpectAny  = report.ExpectAny  // any binding or pin, or none

@@ -48,13 +48,9 @@ func (cl *Client) PinPath(ctx context.Context, path string, o PinPathOptions) (_
 
 // Pinner looks after the pins of this peer: it records a path, protects the versions that it replaces, waits for the replicas,
 // and pins files again that change too early. Package internal/pinning does the work. Other programs call Client.PinPath.
-//
-// It is for p2pshare itself, and may change.
 type Pinner struct{ pins *pinning.Pinner }
 
 // PinnerConfig has what a Pinner needs besides the groups. Only Library must be set.
-//
-// It is for p2pshare itself, and may change.
 type PinnerConfig struct {
 	Library *share.Library
 	// Sealed is the index of package sealed, which imports this package.
@@ -72,8 +68,6 @@ type PinnerConfig struct {
 //	Message, Hint      what has failed, and what a user of the commands can do
 //	Parts              Message with its values; may be nil
 //	Kind, Key, Values  as in the errors of the HTTP API
-//
-// It is for p2pshare itself, and may change.
 type PinError = pinning.Error
 
 func newPinner(c *Coord) *Pinner {
@@ -81,8 +75,6 @@ func newPinner(c *Coord) *Pinner {
 }
 
 // ConfigurePinner returns the one Pinner of c. Call it before the Pinner is used or runs.
-//
-// It is for p2pshare itself, and may change.
 func (c *Coord) ConfigurePinner(cfg PinnerConfig) *Pinner {
 	c.pinner.pins.Configure(pinning.Config(cfg))
 	return c.pinner
@@ -93,8 +85,6 @@ func (c *Coord) ConfigurePinner(cfg PinnerConfig) *Pinner {
 func (pn *Pinner) Run(ctx context.Context) { pn.pins.Run(ctx) }
 
 // PinOrder is a request to pin something.
-//
-// It is for p2pshare itself, and may change.
 type PinOrder struct {
 	PinPathOptions
 	Target PinTarget
@@ -107,12 +97,10 @@ type PinOrder struct {
 	Except content.ID // BeginPin returns ErrUnchanged if the path has this content; zero: it pins any
 }
 
-// ErrUnchanged is returned for PinOrder.Except. It is for p2pshare itself, and may change.
+// ErrUnchanged is returned for PinOrder.Except.
 var ErrUnchanged = pinning.ErrUnchanged
 
 // PinTarget is a path, or else a content.
-//
-// It is for p2pshare itself, and may change.
 type PinTarget struct {
 	Path       string     // absolute
 	Name       share.Name // for Path; empty: the name that the user has given it with add, or else its last component
@@ -122,8 +110,6 @@ type PinTarget struct {
 }
 
 // SealedOrder describes the user's file or directory, if the target is its encrypted form.
-//
-// It is for p2pshare itself, and may change.
 type SealedOrder struct {
 	Path          string
 	Head          seal.Head
@@ -140,8 +126,6 @@ type SealedOrder struct {
 //	Assumed    a note for the user about how the order was understood; may be empty
 //	Unchanged  a note for the user if the pin keeps more replicas or a later end than the order has
 //	Warnings   about files that the user may not expect to be left out, or to be included
-//
-// It is for p2pshare itself, and may change.
 type PinJob = pinning.Job
 
 // BeginPin pins the target. After a success, the caller must close the job.
@@ -179,8 +163,6 @@ func (pn *Pinner) RefuseIfNameSealed(ctx context.Context, g Known, what string) 
 func (pn *Pinner) ListLeftOut(yield func(group, path string) bool) { pn.pins.ListLeftOut(yield) }
 
 // UnpinOrder has the options of a request that unpins something.
-//
-// It is for p2pshare itself, and may change.
 type UnpinOrder struct {
 	What string // the user's text, for messages
 	Now  bool   // delete the replicas now, instead of after a day
@@ -209,23 +191,11 @@ func (pn *Pinner) DeleteEarlierVersion(ctx context.Context, g Known, what share.
 	return pn.pins.DeleteEarlierVersion(ctx, g, what, unknown, pinning.UnpinOrder(o))
 }
 
-// JudgeOldAnswer returns the verdict for the answer of a daemon that sends none. mayGo is that daemon's own opinion, and waited
-// is true if the request has waited for the replicas.
-//
-// It is for p2pshare itself, and may change.
-func JudgeOldAnswer(p Pinned, sealed *SealedOrder, mayGo, waited bool) report.Verdict {
-	return pinning.JudgeOldAnswer(p, (*pinning.SealedOrder)(sealed), mayGo, waited)
-}
-
 // SuggestRemedy returns what the user can do for a pin that does not get its replicas automatically. anyStoresNothing is true if
 // some member is set to store no replicas.
-//
-// It is for p2pshare itself, and may change.
 func SuggestRemedy(p Pin, h PinHealth, anyStoresNothing bool) (_ sharereport.Sentence, key string) {
 	return pinning.SuggestRemedy(p, h, anyStoresNothing)
 }
 
 // RepairDiskRemedy is the remedy on a member whose disk fails, is read-only or is not mounted.
-//
-// It is for p2pshare itself, and may change.
 const RepairDiskRemedy = pinning.RepairDiskRemedy

@@ -32,8 +32,8 @@ func (cl pinningClient) Pin(ctx context.Context, o pinning.PinOptions) (index ui
 	return cl.Client.Pin(ctx, PinOptions(o))
 }
 
-func (cl pinningClient) PlaceBeside(ctx context.Context, o pinning.PinOptions, previous Pin) *Source {
-	return cl.Client.PlaceBeside(ctx, PinOptions(o), previous)
+func (cl pinningClient) PlaceBeside(o pinning.PinOptions, previous Pin) *Source {
+	return cl.Client.PlaceBeside(PinOptions(o), previous)
 }
 
 func (cl pinningClient) Resolve(ctx context.Context, name string, mode wire.ReadMode) (Binding, error) {

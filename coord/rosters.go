@@ -10,8 +10,6 @@ import (
 )
 
 // Roster lists the last known members of a group.
-//
-// It is for p2pshare itself, and may change.
 type Roster struct {
 	Name    string    // the local name, as in @name
 	Members []peer.ID // includes this peer
@@ -19,8 +17,6 @@ type Roster struct {
 
 // ReadRosters returns the groups that the peer of a data directory is a member of, sorted by name. It changes no file, so it
 // works whether that peer runs or not. It leaves out a group that can't be read.
-//
-// It is for p2pshare itself, and may change.
 func ReadRosters(dir string) (all []Roster) {
 	for _, f := range record.PeekAll(filepath.Join(dir, record.Dir)) {
 		if f.WhyInactive() != nil {

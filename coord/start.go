@@ -45,8 +45,6 @@ func (pinnerPart) Close() error { return nil }
 // Connect connects groups and a library, for Start and for the daemon. It sets the callbacks of l that ask the groups, unless
 // they are set. The caller opens the library with l, and passes it to the returned function before the node runs. Without that
 // call, the peer is in no group. The library of an offline peer looks up no names in the groups.
-//
-// It is for p2pshare itself, and may change.
 func Connect(l *share.Config, config Config, offline bool) (open func(*node.Node, *share.Library) (*Coord, error)) {
 	var callbacks libraryCallbacks
 	callbacks.addTo(l)
@@ -150,8 +148,6 @@ func (b *libraryCallbacks) isRecoveryKey(seed [32]byte) bool {
 const membersWait = 2 * time.Second
 
 // OtherMembers returns the other members of the groups that this peer is a member of, as far as it knows.
-//
-// It is for p2pshare itself, and may change.
 func (c *Coord) OtherMembers(ctx context.Context) (all []peer.ID) {
 	ctx, cancel := context.WithTimeout(ctx, membersWait)
 	defer cancel()

@@ -14,6 +14,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/node/strictjson"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -88,7 +89,7 @@ func TestVectorsOfGroups(t *testing.T) {
 			asked(wire.Request{Op: wire.OpPins, ID: &talk, Limit: 1}, wire.Answer{Index: 7}),
 			asked(wire.Request{Op: wire.OpPins, IDs: []content.ID{talk}}, wire.Answer{Index: 7, Pins: []Pin{pin}}),
 			asked(wire.Request{Op: wire.OpMembers}, wire.Answer{Index: 7, Members: []Member{{Peer: member, Vote: Voter, Roles: RoleAdmin | RoleWriter, Capacity: 1 << 30, Addrs: []string{at.String()}, By: member, Index: 1}}}),
-			asked(wire.Request{Op: wire.OpLog, After: 4}, wire.Answer{Index: 7, Changes: []pinset.Change{{Index: 5, At: 1797751230907, By: member, Op: OpPin, Subject: "Talk.mp4"}}}),
+			asked(wire.Request{Op: wire.OpLog, After: 4}, wire.Answer{Index: 7, Changes: []pinset.Change{{Index: 5, At: 1797751230907, By: member, Op: report.OpPin, Subject: "Talk.mp4"}}}),
 			asked(wire.Request{Op: wire.OpHolding, IDs: []content.ID{talk}}, wire.Answer{Holding: []Holding{{Done: 4, Verified: 1797751231907}}}),
 		},
 	}

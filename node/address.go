@@ -28,7 +28,7 @@ const (
 // ViaStream returns how the peer at the other end of s is reached.
 func ViaStream(s network.Stream) Via { return netaddr.ViaConn(s.Conn()) }
 
-// ViaIP returns how a peer at this address is reached. It is for p2pshare itself, and may change.
+// ViaIP returns how a peer at this address is reached.
 func ViaIP(ip netip.Addr) Via {
 	a, err := manet.FromIP(ip.AsSlice())
 	if err != nil {

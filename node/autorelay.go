@@ -9,7 +9,6 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/p2p/host/autorelay"
-	mh "github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/internal/ipfs"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
@@ -78,10 +77,6 @@ func (t slotTracer) ReservationRequestFinished(isRefresh bool, err error) {
 	t.slots.recordAnswer(err)
 	t.MetricsTracer.ReservationRequestFinished(isRefresh, err)
 }
-
-// RelayKey returns the key for finding relays that carry content. They announce it in the public IPFS DHT;
-// see FindProvidersIPFS.
-func RelayKey() mh.Multihash { return ipfs.RelayKey() }
 
 // relaySearchMin and relaySearchMax limit the time between two searches for relays in the public IPFS DHT.
 // Each search needs two lookups.

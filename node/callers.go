@@ -42,8 +42,6 @@ func (n *Node) IsLocal(p peer.ID) bool {
 }
 
 // WasHeardInTunnel reports whether p has learned the address of this peer by multicast through a tunnel.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) WasHeardInTunnel(p peer.ID) bool { return n.callers.heard.has(p) }
 
 func (n *Node) recordHeard(p peer.ID, from netip.Addr) {

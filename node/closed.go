@@ -75,16 +75,12 @@ func (n *Node) IsOutsider(p peer.ID) bool {
 
 // WantFromOutsiders is like Want, but asks the devices on the local network that have no NetworkKey. The question does not say
 // who asks. In an open network it yields nothing.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) WantFromOutsiders(ctx context.Context, key mh.Multihash) iter.Seq[peer.AddrInfo] {
 	return untilNodeCloses(n, ctx, func(ctx context.Context) iter.Seq[peer.AddrInfo] { return n.lan.Load().WantFromOutsiders(ctx, key) })
 }
 
 // OverheardOutsiders receives the devices without the NetworkKey that have appeared on the local network, so that Connect can
 // find them. Call it after Listening. Only one goroutine should read the channel.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) OverheardOutsiders() <-chan peer.ID { return n.lan.Load().Overheard() }
 
 // compareKeys returns a KeyMismatch if the connected peer p is known to be in another network, and otherwise nil.

@@ -175,16 +175,12 @@ func (n *Node) Provide(ctx context.Context, key mh.Multihash, reach Reach) (sent
 
 // WithoutServers returns a context in which Provide and PutValue leave out some servers of the DHT for private addresses. They
 // leave out all of them, unless a bootstrap peer remains in it.
-//
-// It is for p2pshare itself, and may change.
 func WithoutServers(ctx context.Context, isRefused func(peer.ID) bool) context.Context {
 	return kademlia.WithoutServers(ctx, isRefused)
 }
 
 // AnswerLookups makes this peer name itself as a provider of a key to each DHT caller for which provides is true. No record is
 // stored. nil ends that.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) AnswerLookups(provides func(caller network.Stream, key mh.Multihash) bool) {
 	n.dht.AnswerLookups(provides)
 }
@@ -213,7 +209,7 @@ func (n *Node) FindProviders(ctx context.Context, key mh.Multihash) iter.Seq[pee
 	}
 }
 
-// DHTQuery is one request of a lookup. It is for p2pshare itself, and may change.
+// DHTQuery is one request of a lookup.
 type DHTQuery struct {
 	Server   peer.ID
 	Distance []byte // SHA-256 of the key, XOR SHA-256 of the server's ID
@@ -225,8 +221,6 @@ type DHTQuery struct {
 
 // WithQueryWatcher returns a context with which FindProviders and FindProvidersWithin call watch when they ask a server, and
 // again before they yield the providers in its answer. The calls come from several goroutines.
-//
-// It is for p2pshare itself, and may change.
 func WithQueryWatcher(ctx context.Context, watch func(DHTQuery)) context.Context {
 	if ctx == nil || watch == nil {
 		return ctx
@@ -267,8 +261,6 @@ func (n *Node) Values(ctx context.Context, key string) iter.Seq[[]byte] {
 }
 
 // IsInWideDHT reports whether this peer knows a member of the DHT of bootstrap peers and publicly reachable peers.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) IsInWideDHT() bool { return n.dht != nil && n.dht.Dual.WAN.RoutingTable().Size() > 0 }
 
 // WideValues is like Values, but only asks the DHT of bootstrap peers and publicly reachable peers.

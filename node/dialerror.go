@@ -54,7 +54,6 @@ func dialFailureCause(dial *swarm.DialError) string {
 }
 
 // LacksAddress reports whether a dial has failed because no usable address of the peer is known.
-// It is for p2pshare itself, and may change.
 func LacksAddress(err error) bool {
 	return errors.Is(err, swarm.ErrNoAddresses) || errors.Is(err, swarm.ErrNoGoodAddresses)
 }

@@ -2,7 +2,7 @@ package node
 
 import "fmt"
 
-// FormattedError is the result of Errorf. It is for p2pshare itself, and may change.
+// FormattedError is the result of Errorf.
 type FormattedError struct {
 	Format string
 	Args   []any
@@ -11,7 +11,6 @@ type FormattedError struct {
 }
 
 // Errorf is like fmt.Errorf, but keeps its arguments, so that a screen can show a name in place of a peer's ID.
-// It is for p2pshare itself, and may change.
 func Errorf(format string, args ...any) error {
 	return &FormattedError{Format: format, Args: args, err: fmt.Errorf(format, args...)}
 }

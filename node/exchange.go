@@ -9,10 +9,10 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Ending says how an exchange with a peer has ended. It is for p2pshare itself, and may change.
+// Ending says how an exchange with a peer has ended.
 type Ending int
 
-// The values of Ending. They are for p2pshare itself, and may change.
+// The values of Ending.
 const (
 	Answered    Ending = iota // the exchange has succeeded, or has failed for a reason that a repetition would not cure
 	Unreached                 // the peer had no connection at any time
@@ -21,8 +21,6 @@ const (
 
 // WatchExchange calls exchange, which dials p and talks to it, and reports how that has ended. A caller that knows the
 // error as a refusal should ignore the Ending, because a peer may hang up after it has refused.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) WatchExchange(p peer.ID, exchange func() error) (Ending, error) {
 	if err := n.life.Err(); err != nil {
 		return Answered, err

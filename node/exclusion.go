@@ -68,8 +68,6 @@ func (n *Node) checkListedPeers() (unlisted []dialled) {
 
 // AwaitExclusion returns Absent.Excluded for the peers that were dialled until now. It waits for their lists of
 // protocols, so ctx needs a deadline.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) AwaitExclusion(ctx context.Context) error {
 	if err := n.life.Err(); err != nil {
 		return err

@@ -8,7 +8,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 )
 
-// FarReach says whether peers on other networks can reach this one. It is for p2pshare itself, and may change.
+// FarReach says whether peers on other networks can reach this one.
 type FarReach struct {
 	Way    FarWay // how they find and dial this peer without knowing its address, or why they can't
 	ByCode bool   // they find it by the code of an offer, and have a way in
@@ -18,7 +18,7 @@ type FarReach struct {
 	NeedsPunching bool
 }
 
-// FarWay is the way from other networks to this peer, or the reason why there is none. It is for p2pshare itself, and may change.
+// FarWay is the way from other networks to this peer, or the reason why there is none.
 type FarWay int
 
 const (
@@ -32,7 +32,7 @@ const (
 	FarNearBootstrap               // only for those who have joined its bootstrap peer, of which it knows no public address
 )
 
-// FarReach returns what this peer knows now. It sends nothing. It is for p2pshare itself, and may change.
+// FarReach returns what this peer knows now. It sends nothing.
 func (n *Node) FarReach() FarReach {
 	mainline := n.Mainline()
 	absent, _ := n.Disconnected() // a first attempt that still runs has brought no relay either

@@ -27,8 +27,6 @@ const (
 
 // SayGoodbye tells the peers that exchange content with this one that its user has stopped it on purpose. Their errors then match
 // ErrGoodbye. Afterwards the node accepts no connections, so the caller must close it.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) SayGoodbye(ctx context.Context) {
 	n.gater.hasLeft.Store(true)
 	ctx, cancel := patience.WithTimeout(network.WithNoDial(ctx, "goodbye"), goodbyeWait)

@@ -1,17 +1,11 @@
 package node
 
 import (
-	"os"
-
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/p2pshare/p2pshare/node/internal/envelope"
 	"github.com/p2pshare/p2pshare/node/internal/home"
 	"github.com/p2pshare/p2pshare/node/osfile"
-	"github.com/p2pshare/p2pshare/node/strictjson"
 )
-
-// HomeFormat is the version of the data directory that this program reads and writes.
-const HomeFormat = home.Format
 
 // ErrHomeLocked is matched by *HomeLockedError.
 var ErrHomeLocked = home.ErrLocked
@@ -41,20 +35,8 @@ func LoadIdentity(dir string) (crypto.PrivKey, error) { return home.LoadIdentity
 
 // WriteFile writes data to the file at path, with mode 0600, and replaces an existing file. After a crash at
 // any moment, path holds either all of the old data or all of the new data. Only one goroutine of one process
-// may write to a path at a time; see ReplaceFile for other cases.
+// may write to a path at a time; see osfile.ReplaceFile for other cases.
 func WriteFile(path string, data []byte) error { return osfile.WriteFile(path, data) }
-
-// ReplaceFile replaces the file at path with f, which is in the same directory. It syncs f and the directory,
-// and closes f. After an error before the rename, it removes f.
-func ReplaceFile(path string, f *os.File) error { return osfile.ReplaceFile(path, f) }
-
-// SyncDir syncs a directory, so that new and renamed files in it survive a crash of the system. It does
-// nothing where a directory can't be synced.
-func SyncDir(dir string) error { return osfile.SyncDir(dir) }
-
-// DirSynced filters the result of syncing a directory. It returns nil if err only means that the file system
-// can't sync directories, and otherwise err.
-func DirSynced(err error) error { return osfile.IgnoreUnsupportedSync(err) }
 
 // EnvelopeMax is the length of the longest encoded envelope, in bytes. Base64 adds a third, so the content
 // may have about 48 KiB.
@@ -74,8 +56,6 @@ var (
 	// ErrBadEnvelope is matched by the errors of DecodeEnvelope and Envelope.Open. The caller must ignore the
 	// received data, because its sender did not sign it as a message of this kind.
 	ErrBadEnvelope = envelope.ErrBad
-	// ErrBadJSON is matched by every error that DecodeStrict returns for invalid data.
-	ErrBadJSON = strictjson.ErrBad
 )
 
 type (
@@ -91,21 +71,11 @@ type (
 )
 
 // Seal signs content as a message of the given kind. The key must be Ed25519, and content must satisfy
-// DecodeStrict.
+// strictjson.Decode.
 func Seal(key crypto.PrivKey, kind Kind, content []byte) (Envelope, error) {
 	return envelope.Seal(key, kind, content)
 }
 
 // DecodeEnvelope decodes the output of Envelope.Encode. It does not verify the signature; Envelope.Open does.
-// Errors match ErrBadEnvelope, and ErrBadJSON if the JSON is the reason.
+// Errors match ErrBadEnvelope, and strictjson.ErrBad if the JSON is the reason.
 func DecodeEnvelope(data []byte) (Envelope, error) { return envelope.Decode(data) }
-
-// DecodeStrict decodes exactly one JSON value into the pointer v as json.Unmarshal does, but refuses data
-// that two readers could understand differently: invalid UTF-8, duplicate keys, keys that differ from each
-// other or from a field of v only by case, and trailing data. It also refuses more than 16 nested arrays and
-// objects. Unknown keys are ignored.
-//
-// A type with its own UnmarshalJSON must call DecodeStrict itself if it decodes objects. The caller limits
-// len(data). Errors match ErrBadJSON and include the offset of the wrong byte. DecodeStrict panics if two
-// JSON fields of a struct in v differ only by case.
-func DecodeStrict(data []byte, v any) error { return strictjson.Decode(data, v) }

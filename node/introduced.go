@@ -31,8 +31,6 @@ type visitorSlots struct {
 // ConnectIntroduced is like Connect for a peer that is calling this one at the same time, because a distant third peer has
 // introduced them. A node with RoleVisitor has no address at which it could be called behind a router, so it first tries to
 // meet p at the relays of its bootstrap peers.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) ConnectIntroduced(ctx context.Context, p, by peer.ID) error {
 	via, _ := n.ContentVia(by)
 	if n.cfg.Role == RoleVisitor && via == ViaDirect && !n.Connected(p) {

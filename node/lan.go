@@ -67,9 +67,6 @@ type LANLink struct {
 	NoCarrier bool // the cable is out, or the Wi-Fi is not connected
 }
 
-// Works reports whether this peer has received its own multicast on the link since the given time.
-func (l LANLink) Works(since time.Time) bool { return neighbors.LANLink(l).Works(since) }
-
 // LinkLocal reports whether the link has only an address in fe80::/10, which libp2p does not use.
 func (l LANLink) LinkLocal() bool { return neighbors.LANLink(l).LinkLocal() }
 
@@ -158,8 +155,6 @@ func (n *Node) HandleWant(fn func(asker peer.ID, prefix []byte) bool) {
 }
 
 // HandleWantFrom is like HandleWant, but fn also gets the address from which the question has come.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) HandleWantFrom(fn func(asker peer.ID, from netip.Addr, prefix []byte) bool) {
 	n.match = func(asker peer.ID, from netip.Addr, prefix []byte) bool {
 		has := fn(asker, from, prefix)

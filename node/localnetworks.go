@@ -33,8 +33,6 @@ func (n *Node) LocalNetworks() []LocalNetwork {
 }
 
 // Tunnels is like LocalNetworks for the subnets of tunnels, such as those of a VPN.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) Tunnels() []netip.Prefix {
 	if n.cfg.Host != nil {
 		return nil
@@ -44,13 +42,9 @@ func (n *Node) Tunnels() []netip.Prefix {
 
 // IsPrivateTunnel reports whether an entry of Tunnels can be part of a local network. A tailnet can't, and neither can a tunnel
 // with public addresses.
-//
-// It is for p2pshare itself, and may change.
 func IsPrivateTunnel(subnet netip.Prefix) bool { return localnet.IsPrivateTunnel(subnet) }
 
 // Route describes how this machine reaches an address.
-//
-// It is for p2pshare itself, and may change.
 type Route struct {
 	IsKnown  bool         // the system has revealed the interface
 	Tunnel   netip.Prefix // the entry of Node.Tunnels that leads to the address; invalid if no tunnel does
@@ -58,8 +52,6 @@ type Route struct {
 }
 
 // RouteTo returns the route to an address. The result is at most a second old.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) RouteTo(addr netip.Addr) Route {
 	if n.cfg.Host != nil {
 		return Route{}
@@ -68,8 +60,6 @@ func (n *Node) RouteTo(addr netip.Addr) Route {
 }
 
 // ListLocalRoutes returns RouteTo for each connection to p that is ViaLAN.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) ListLocalRoutes(p peer.ID) (routes []Route) {
 	for _, c := range n.host.Network().ConnsToPeer(p) {
 		addr, ok := netaddr.IPOf(c.RemoteMultiaddr())
@@ -100,6 +90,4 @@ func (n *Node) WatchLocalNetworks(ctx context.Context) iter.Seq[[]LocalNetwork] 
 }
 
 // AnnouncesPublicAddr reports whether Config.Announce has an address at which the internet can reach this peer.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) AnnouncesPublicAddr() bool { return Anywhere(n.cfg.Announce) }

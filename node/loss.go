@@ -18,10 +18,10 @@ import (
 )
 
 // Loss is what has happened to a connection. Each transport has errors of its own for that, so the dials and streams of a Node
-// add a Loss to theirs, and no other package needs to know them. It is for p2pshare itself, and may change.
+// add a Loss to theirs, and no other package needs to know them.
 type Loss string
 
-// The values of Loss. They are for p2pshare itself, and may change.
+// The values of Loss.
 const (
 	ErrSilent  Loss = "it does not respond"       // nothing has arrived in time
 	ErrBroken  Loss = "the connection was closed" // the peer had accepted the connection or the stream, which then ended
@@ -31,7 +31,6 @@ const (
 func (l Loss) Error() string { return string(l) }
 
 // LossOf returns what err says about a connection, or "". A wait that the caller's own deadline has ended counts as silence.
-// It is for p2pshare itself, and may change.
 func LossOf(err error) Loss {
 	for _, loss := range []Loss{ErrGoodbye, ErrBroken, ErrSilent} {
 		if errors.Is(err, loss) {
@@ -44,7 +43,7 @@ func LossOf(err error) Loss {
 	return ""
 }
 
-// Mark returns an error with the text of err that also matches l. It is for p2pshare itself, and may change.
+// Mark returns an error with the text of err that also matches l.
 func (l Loss) Mark(err error) error { return &lossError{err, l} }
 
 type lossError struct {

@@ -13,8 +13,6 @@ import (
 // Machine is a simulated computer: its network interface, its router and its sockets. Only tests use it. The peer on it is
 // real, with encryption, DHTs, relays and multicast. It has no QUIC, bulk connections, hole punching, port forwarding or
 // tests of its reachability, and can't enter the public networks.
-//
-// It is for p2pshare itself, and may change.
 type Machine = netaddr.Machine
 
 // hasRealSockets reports whether the peer runs on the real computer, and not on a mock network or a simulated machine.

@@ -59,8 +59,6 @@ func (n *Node) UseMainline() {
 }
 
 // SettingAgainstMainline returns the setting that keeps this peer out of the Mainline DHT, or "".
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) SettingAgainstMainline() string {
 	isPrivate := func(p peer.AddrInfo) bool { return !slices.ContainsFunc(p.Addrs, manet.IsPublicAddr) }
 	switch {
@@ -81,8 +79,6 @@ func (n *Node) mayUseMainline() bool {
 }
 
 // WantsMainline reports whether this peer was told to use the Mainline DHT. Its other settings may prevent that.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) WantsMainline() bool { return n.meetings.isWanted.Load() }
 
 // HasMainline reports whether this peer uses the Mainline DHT.
@@ -97,8 +93,6 @@ func (n *Node) AwaitMainline(ctx context.Context) MainlineStatus {
 }
 
 // TestMainline finds out whether the nodes of the last lookup still answer, and corrects the result of Mainline.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) TestMainline(ctx context.Context) { n.meetings.client.Load().Test(ctx) }
 
 // awaitMainlineClient waits until this peer listens and uses the Mainline DHT. It returns nil if ctx ends first.

@@ -23,7 +23,7 @@ const (
 	hostsMax      = 8 // of one search; everybody with the secret can claim to be the host
 )
 
-// Hosting describes a code for HostCodeInMainline. It is for p2pshare itself, and may change.
+// Hosting describes a code for HostCodeInMainline.
 type Hosting struct {
 	// Secrets is called once this peer uses the Mainline DHT, which may be never.
 	Secrets func() [][]byte
@@ -35,15 +35,11 @@ type Hosting struct {
 }
 
 // HostInMainline is HostCodeInMainline for a caller that needs no news.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) HostInMainline(ctx context.Context, secrets func() [][]byte) {
 	n.HostCodeInMainline(ctx, Hosting{Secrets: secrets})
 }
 
 // HostCodeInMainline dials each peer that calls FindInMainline with one of the secrets, until ctx ends.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) HostCodeInMainline(ctx context.Context, h Hosting) {
 	if h.Secrets == nil {
 		return
@@ -88,8 +84,6 @@ type hostSearch struct {
 // FindInMainline yields the peer that calls HostInMainline, when that has connected or should be dialled. It searches
 // until ctx ends, and may yield a peer several times. It calls secret once this peer uses the Mainline DHT. WhyNotMet
 // reports if the attempt to connect to a yielded peer has failed.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) FindInMainline(ctx context.Context, secret func() []byte) iter.Seq[peer.AddrInfo] {
 	return runSearches(n, ctx, func(searching context.Context, found func(peer.AddrInfo)) {
 		client := n.awaitMainlineClient(searching)

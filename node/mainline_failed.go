@@ -20,13 +20,13 @@ func (e *NoRouteError) Error() string {
 	return "the other device was found, but " + text
 }
 
-// Key names the text of Error, for translations. It is for p2pshare itself, and may change.
+// Key names the text of Error, for translations.
 func (e *NoRouteError) Key() string {
 	_, key := e.describeObstacle()
 	return key
 }
 
-// HasKnownCause reports whether a router is known to be in the way. It is for p2pshare itself, and may change.
+// HasKnownCause reports whether a router is known to be in the way.
 func (e *NoRouteError) HasKnownCause() bool {
 	return e.IsStrictHere || e.IsStrictThere || e.HasSameRouter
 }
@@ -62,8 +62,6 @@ func (e *NoRouteError) describeObstacle() (text, key string) {
 func (e *NoRouteError) Unwrap() error { return e.Err }
 
 // WhyNotMet returns why the last attempt to meet p through the Mainline DHT has failed, or nil.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) WhyNotMet(p peer.ID) *NoRouteError {
 	n.meetings.mu.Lock()
 	defer n.meetings.mu.Unlock()
@@ -74,8 +72,6 @@ func (n *Node) WhyNotMet(p peer.ID) *NoRouteError {
 }
 
 // NextFailedMeeting returns a channel that is closed when WhyNotMet next has news.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) NextFailedMeeting() <-chan struct{} { return n.meetings.missed.Next() }
 
 func explainFailure(f mainline.Failure) NoRouteError {

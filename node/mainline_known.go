@@ -27,8 +27,6 @@ const (
 
 // AddKnownDevices adds a function that lists devices which may know this one too, the most important first. While this
 // peer uses the Mainline DHT, it meets them there, and stays connected to them.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) AddKnownDevices(list func(context.Context) []peer.ID) {
 	n.meetings.mu.Lock()
 	defer n.meetings.mu.Unlock()
@@ -36,8 +34,6 @@ func (n *Node) AddKnownDevices(list func(context.Context) []peer.ID) {
 }
 
 // NextMeeting returns a channel that is closed when a known device is next connected after a wait in the Mainline DHT.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) NextMeeting() <-chan struct{} { return n.meetings.met.Next() }
 
 // appointment is a meeting with a known device.
@@ -149,8 +145,6 @@ func (m *meetings) isFirstMeetingDue(p peer.ID) bool {
 
 // AwaitFirstMeeting gives a known device the time to notice in the Mainline DHT that this peer has begun to look for it.
 // It returns false at once if that time is over.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) AwaitFirstMeeting(ctx context.Context, p peer.ID) (hasWaited bool) {
 	if !n.meetings.isFirstMeetingDue(p) {
 		return false

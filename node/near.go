@@ -96,8 +96,6 @@ func (n *Node) OpenBulk(ctx context.Context, p peer.ID, proto protocol.ID) (_ St
 }
 
 // IsBulkOverQUIC reports whether a result of OpenBulk runs over QUIC, and not over TCP.
-//
-// It is for p2pshare itself, and may change.
 func IsBulkOverQUIC(s Stream) bool {
 	c, isBulk := s.(watchedBulk)
 	return isBulk && c.IsQUIC()

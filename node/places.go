@@ -6,7 +6,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/internal/capacity"
 )
 
-// Places says how full a bootstrap peer is. It is for p2pshare itself, and may change.
+// Places says how full a bootstrap peer is.
 type Places struct {
 	Taken       int       `json:"taken"`                 // number of devices that can be reached through this relay
 	Total       int       `json:"total"`                 // for how many there are memory and file descriptors
@@ -14,7 +14,7 @@ type Places struct {
 	LastRefusal time.Time `json:"last_refusal,omitzero"` // left out: there was none
 }
 
-// Places returns nil unless this peer is a relay. It is for p2pshare itself, and may change.
+// Places returns nil unless this peer is a relay.
 func (n *Node) Places() *Places {
 	if n.relay == nil {
 		return nil
@@ -26,5 +26,4 @@ func (n *Node) Places() *Places {
 }
 
 // GoMemoryOfBootstrapPeer returns the limit in bytes that Go's garbage collector should have in a process with RoleHelper.
-// It is for p2pshare itself, and may change.
 func GoMemoryOfBootstrapPeer() int64 { return capacity.GoMemory(capacity.Memory()) }

@@ -1,8 +1,6 @@
 package node
 
 import (
-	"slices"
-
 	"github.com/p2pshare/p2pshare/node/internal/proxy"
 )
 
@@ -20,9 +18,6 @@ type (
 func ProxyFromEnv(env func(string) string, preferred string) *Proxy {
 	return proxy.FromEnv(env, preferred)
 }
-
-// ProxyVariables returns the environment variables in which ProxyFromEnv looks for a URL, in that order.
-func ProxyVariables() []string { return slices.Clone(proxy.Variables) }
 
 // CheckProxyURL returns an error if text is not the URL of a supported proxy. The error does not contain the text.
 func CheckProxyURL(text string) error { return proxy.CheckURL(text) }

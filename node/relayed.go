@@ -20,8 +20,6 @@ const (
 
 // WasRelayed reports whether a relay connects p to this peer, or has brought the two together. After a hole punch, the
 // direct connection alone does not show that: it may look as if p had dialed an address that a person gave it.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) WasRelayed(p peer.ID) bool { return n.relayed.has(p, time.Now()) }
 
 // relayedPeers remembers the peers that were met through a relay. Its methods are safe for concurrent use.

@@ -144,8 +144,6 @@ func chooseRelayAddrs(connected ma.Multiaddr, announced []ma.Multiaddr) []ma.Mul
 
 // HasNearBootstrapPeer reports whether this peer uses a bootstrap peer at a private address, or is one itself. It can't know from
 // where others reach that peer.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) HasNearBootstrapPeer() bool {
 	if n.cfg.Role == RoleHelper {
 		return slices.ContainsFunc(n.Addrs(), func(a ma.Multiaddr) bool { return netaddr.IsPrivate(a) && !manet.IsIPLoopback(a) })

@@ -242,15 +242,6 @@ type (
 	Lifetime = lifecycle.Lifetime
 )
 
-// TrySend sends v to a channel unless that would block. It reports whether v was sent.
-func TrySend[T any](to chan<- T, v T) bool { return chans.TrySend(to, v) }
-
-// Send sends v to a channel. If ctx ends first, it returns the error of ctx.
-func Send[T any](ctx context.Context, to chan<- T, v T) error { return chans.Send(ctx, to, v) }
-
-// Await waits for a value from a channel, or until it is closed. If ctx ends first, it returns the error of ctx.
-func Await[T any](ctx context.Context, from <-chan T) error { return chans.Await(ctx, from) }
-
 // Speaks reports whether p, which is connected, supports a protocol.
 func (n *Node) Speaks(p peer.ID, proto protocol.ID) bool {
 	if p == "" || proto == "" { // libp2p panics if one of them is empty

@@ -116,8 +116,6 @@ func (n *Node) OpenContent(ctx context.Context, p peer.ID, proto protocol.ID, o 
 
 // OpenAtOnce connects to p like Connect, even if a dial has just failed, and opens a stream like OpenContent. It waits for a
 // hole punch only if the relay carries no content. Only use it for a few important peers.
-//
-// It is for p2pshare itself, and may change.
 func (n *Node) OpenAtOnce(ctx context.Context, p peer.AddrInfo, proto protocol.ID) (network.Stream, error) {
 	if len(n.host.Network().ConnsToPeer(p.ID)) == 0 {
 		if s, ok := n.host.Network().(*swarm.Swarm); ok {

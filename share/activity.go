@@ -55,8 +55,6 @@ func (l *Library) CheckActivity() error {
 }
 
 // ActivityRevision returns a number that increases when the activity list may have changed.
-//
-// It is for p2pshare itself, and may change.
 func (l *Library) ActivityRevision() int64 {
 	return l.activity.Revision() + l.syncChanges.count(l.SyncingChanged())
 }
@@ -110,8 +108,6 @@ func (l *Library) RecordsActivity() bool { return l.activity.IsOn() }
 
 // RecordBrowserDownload adds to the activity list that the caller has sent bytes of s to the browser at an IP address. It uses
 // the fields Name, Kind, Size and Path of s. For an offer, call OfferLoaded instead.
-//
-// It is for p2pshare itself, and may change.
 func (l *Library) RecordBrowserDownload(address string, s Share, bytes int64) {
 	l.activity.Add(activity.DescribeUpload("", address, s, bytes))
 }

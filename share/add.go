@@ -133,21 +133,12 @@ func (l *Library) AnnounceMany(ctx context.Context, added []AddOutcome) []Announ
 // It returns ErrNotShared, the system's error if path does not exist any more, and ErrModified if a directory
 // has changed and it is unknown with which options it was added.
 func (l *Library) Refresh(ctx context.Context, path string) (s report.Share, changed bool, err error) {
-	return l.refreshShare(ctx, path, true)
-}
-
-// ShareAgain is like Refresh, but the new version is for everybody who could find and download the earlier one.
-func (l *Library) ShareAgain(ctx context.Context, path string) (s report.Share, changed bool, err error) {
-	return l.refreshShare(ctx, path, false)
-}
-
-func (l *Library) refreshShare(ctx context.Context, path string, unlist bool) (s report.Share, changed bool, err error) {
 	ctx, end, err := l.life.Use(ctx)
 	if err != nil {
 		return s, false, err
 	}
 	defer end(&err)
-	return l.adder.Refresh(ctx, l.PathOfShare(path), unlist)
+	return l.adder.Refresh(ctx, l.PathOfShare(path))
 }
 
 // Unchanged is like Refresh, but only reports whether the file or directory is the same as when it was
@@ -164,8 +155,6 @@ func (l *Library) Unchanged(ctx context.Context, path string) (bool, error) {
 
 // FindRestriction returns who may download the absolute path so far, also if its share was removed or has expired. With
 // inherited, a shared directory that contains the path counts as well. found is false if nothing restricts the path.
-//
-// It is for p2pshare itself, and may change.
 func (l *Library) FindRestriction(path string, inherited bool) (scope Scope, found bool) {
 	find := l.adder.RestrictionOf
 	if inherited {
@@ -179,8 +168,6 @@ func (l *Library) FindRestriction(path string, inherited bool) (scope Scope, fou
 }
 
 // FindExcluded returns the patterns with which the user shares the absolute path, also if that share was removed or has expired.
-//
-// It is for p2pshare itself, and may change.
 func (l *Library) FindExcluded(path string) []string {
 	e, _ := l.adder.FindOwnExclusion(path) // Add fails as well if the catalog can't be read
 	return e.Patterns
@@ -188,8 +175,6 @@ func (l *Library) FindExcluded(path string) []string {
 
 // WithholdsEntry reports whether s is a downloaded or pinned directory with an entry that the user shares with fewer people, or
 // for a shorter time. Such a directory must not be passed on as a whole.
-//
-// It is for p2pshare itself, and may change.
 func (l *Library) WithholdsEntry(s Share) bool {
 	r, _, err := l.catalog.ByOwner(s.Owner, s.Path)
 	return err == nil && access.HasFixedListing(r) && l.access.HasRestrictedShare(r)
@@ -197,8 +182,6 @@ func (l *Library) WithholdsEntry(s Share) bool {
 
 // FindNameHolder returns the user's share of another path that would lose its name if Add shared the absolute path with these
 // options. Shares for different people can have the same name.
-//
-// It is for p2pshare itself, and may change.
 func (l *Library) FindNameHolder(path string, o AddOptions) (holder Share, found bool) {
 	holder, found = l.adder.FindNameHolder(path, add.Options(o))
 	return holder, found && !isAbsent(holder.Path) // a share that was moved or deleted has nothing to lose

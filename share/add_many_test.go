@@ -17,6 +17,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/manifest"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
@@ -82,7 +83,7 @@ func TestAddManyIsAddOfEach(t *testing.T) {
 		if err != nil || !ok || r.Envelope == nil || r.Seq == 0 {
 			t.Fatalf("%s is recorded as %+v, %v, %v", path, r, ok, err)
 		}
-		if m, err := OpenManifest(*r.Envelope, r.Added); err != nil || m.ID != r.ID || m.Name != r.Name {
+		if m, err := manifest.Open(*r.Envelope, r.Added); err != nil || m.ID != r.ID || m.Name != r.Name {
 			t.Fatalf("%s has the manifest %+v, %v", path, m, err)
 		}
 	}

@@ -57,13 +57,6 @@ func TestRefreshSharesWhatWasEdited(t *testing.T) {
 		t.Error("a second look has widened it")
 	}
 
-	// ShareAgain keeps it open for those who could download the earlier version.
-	open := addTo(t, l, sharetest.WriteFile(t, t.TempDir(), "open", "for all"), AddOptions{Note: "for all"})
-	sharetest.WriteFile(t, filepath.Dir(open.Path), "open", "for all, and edited")
-	if s, changed, err := l.ShareAgain(t.Context(), open.Path); err != nil || !changed || s.ID == open.ID || !s.Scope.Public() || s.Note != open.Note {
-		t.Errorf("ShareAgain = %+v, %v, %v, want a new version for everybody", s, changed, err)
-	}
-
 	// An old catalog does not record what was excluded.
 	r := sharedAt(t, l, dir)
 	r.How = nil

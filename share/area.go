@@ -43,55 +43,39 @@ func (l *Library) AreaHere() Area {
 }
 
 // HasLeft reports whether this machine is on a local network outside an area, and on none of the area.
-//
-// It is for p2pshare itself, and may change.
 func (l *Library) HasLeft(a Area) bool { return l.terms.Now().HasLeft(a) }
 
 // AmbiguousSubnets returns the subnets that stand for a network of the area, because its router was unknown. The area
 // includes every network that has one of them.
-//
-// It is for p2pshare itself, and may change.
 func AmbiguousSubnets(a Area) []netip.Prefix { return access.AmbiguousSubnets(a) }
 
 // TunnelsOf returns the subnets of the tunnels that count as local in an area.
-//
-// It is for p2pshare itself, and may change.
 func TunnelsOf(a Area) []netip.Prefix { return access.TunnelsOf(a) }
 
 // ReachesFar reports whether a new share with this term could be downloaded from other networks, now or as soon as the
 // servers that the user has chosen answer.
-//
-// It is for p2pshare itself, and may change.
 func (l *Library) ReachesFar(t Term) bool { return l.areas.ReachesFar(t) }
 
 // OpenReachQuestions returns what the user must be asked, because this peer is on another local network than some of its
 // shares, or reaches farther than they do.
-//
-// It is for p2pshare itself, and may change.
 func (l *Library) OpenReachQuestions() ([]ReachQuestion, error) {
 	return returnResultIfOpen(l, l.areas.ListOpenQuestions)
 }
 
 // ListReachLimits is like OpenReachQuestions, but for reports. The suspended shares come first, in an entry of their own,
 // also if the user has declined to extend them.
-//
-// It is for p2pshare itself, and may change.
 func (l *Library) ListReachLimits() ([]ReachQuestion, error) {
 	return returnResultIfOpen(l, l.areas.ListLimits)
 }
 
 // ReachQuestionAbout returns the question about the shares that an extension would take farther. It includes those for
 // which the user has declined that only if withDeclined is true.
-//
-// It is for p2pshare itself, and may change.
 func (l *Library) ReachQuestionAbout(to Extension, withDeclined bool) (ReachQuestion, error) {
 	return returnResultIfOpen(l, func() (ReachQuestion, error) { return l.areas.MakeQuestion(to, withDeclined) })
 }
 
 // AnswerReachQuestion extends the areas of a question's shares, or records that the user has declined that. It returns
-// ErrOutdatedQuestion, and changes nothing, if the question would be another one now. The first result is always empty.
-//
-// It is for p2pshare itself, and may change.
-func (l *Library) AnswerReachQuestion(ctx context.Context, q ReachQuestion, agrees bool) ([]TakenOut, error) {
-	return nil, callIfOpen(l, func() error { return l.areas.AnswerQuestion(q, agrees) })
+// ErrOutdatedQuestion, and changes nothing, if the question would be another one now.
+func (l *Library) AnswerReachQuestion(ctx context.Context, q ReachQuestion, agrees bool) error {
+	return callIfOpen(l, func() error { return l.areas.AnswerQuestion(q, agrees) })
 }

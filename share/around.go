@@ -1,8 +1,6 @@
 package share
 
 // FoldersServing returns the paths of the shared directories from which other peers can get the file or directory at path.
-//
-// It is for p2pshare itself, and may change.
 func (l *Library) FoldersServing(path string) ([]string, error) {
 	return returnResultIfOpen(l, func() ([]string, error) { return l.access.ListFoldersServing(path) })
 }

@@ -10,8 +10,6 @@ import (
 )
 
 // Exclusions is the meaning of the texts that a person has typed to leave files out of some paths.
-//
-// It is for p2pshare itself, and may change.
 type Exclusions struct {
 	// Patterns has the value of AddOptions.Exclude or SyncOptions.Exclude for each path. It lacks the paths that are left out whole.
 	Patterns map[string][]string
@@ -23,8 +21,6 @@ type Exclusions struct {
 }
 
 // ExclusionEffect is what one text leaves out of all paths together.
-//
-// It is for p2pshare itself, and may change.
 type ExclusionEffect struct {
 	Files   int64    // files that it leaves out, or that it keeps if it is an exception with '!'
 	Whole   []string // paths that it leaves out whole; Files does not count them
@@ -34,8 +30,6 @@ type ExclusionEffect struct {
 // ReadExclusions interprets texts that were typed in workDir, for the absolute paths that are about to be shared or synced. A text
 // that names a path means that path, and otherwise it is a pattern. If it names some of the paths themselves, but not all,
 // these are left out whole. ReadExclusions lists all directories below the paths, and fails only if ctx ends.
-//
-// It is for p2pshare itself, and may change.
 func ReadExclusions(ctx context.Context, texts, paths []string, workDir string) (Exclusions, error) {
 	e := Exclusions{Patterns: map[string][]string{}, Effects: make([]ExclusionEffect, len(texts))}
 	for i, text := range texts {
@@ -81,8 +75,6 @@ func ReadExclusions(ctx context.Context, texts, paths []string, workDir string) 
 }
 
 // NamedPaths describes the paths of one command.
-//
-// It is for p2pshare itself, and may change.
 type NamedPaths struct {
 	Paths    []string            // absolute
 	Excludes []string            // the texts of --exclude
@@ -95,8 +87,6 @@ type NamedPaths struct {
 }
 
 // Doubts is what the user of a command with several paths may want to stay out.
-//
-// It is for p2pshare itself, and may change.
 type Doubts struct {
 	Paths     []DoubtfulPath // named paths, and entries of the named directories
 	Watched   []string       // the watched directories whose later files the rules above them may cover
@@ -106,21 +96,15 @@ type Doubts struct {
 }
 
 // DoubtfulPath is one path that the user may want to stay out.
-//
-// It is for p2pshare itself, and may change.
 type DoubtfulPath struct {
 	Path   string
 	Reason DoubtReason
 }
 
 // DoubtReason says why a path is doubtful.
-//
-// It is for p2pshare itself, and may change.
 type DoubtReason = exclusion.Reason
 
 // The values of DoubtReason.
-//
-// It is for p2pshare itself, and may change.
 const (
 	DoubtIgnored         = exclusion.Ignored         // an ignore file covers the path
 	DoubtRulesUnknown    = exclusion.RulesUnknown    // an ignore file above it can't be read
@@ -131,8 +115,6 @@ const (
 
 // FindDoubts returns where the paths of a command would overrule an exclusion, although the shell may have made them from a wildcard.
 // A path that stands alone is never doubtful.
-//
-// It is for p2pshare itself, and may change.
 func FindDoubts(ctx context.Context, named NamedPaths) (Doubts, error) {
 	found, err := exclusion.FindDoubts(ctx, exclusion.Command(named))
 	doubts := Doubts{Watched: found.Watched, Wildcards: found.Wildcards, Patterns: found.Patterns}
@@ -143,13 +125,9 @@ func FindDoubts(ctx context.Context, named NamedPaths) (Doubts, error) {
 }
 
 // SharedDir is a directory that the user shares or has shared. Package share/report shows its fields.
-//
-// It is for p2pshare itself, and may change.
 type SharedDir = report.SharedDir
 
 // ListSharedDirs returns the shared directories at and above some absolute paths.
-//
-// It is for p2pshare itself, and may change.
 func (l *Library) ListSharedDirs(dirs []string) ([]SharedDir, error) {
 	return returnResultIfOpen(l, func() ([]SharedDir, error) { return exclusion.ListSharedDirs(l.catalog, dirs) })
 }

@@ -70,8 +70,6 @@ func (l *Library) AddOptionsOf(path string) (o AddOptions, known bool) {
 
 // FindMovedShares returns a function that finds the share whose file or directory was moved to a path. It
 // considers only shares with a restriction, an expiry, or excluded files.
-//
-// It is for p2pshare itself, and may change.
 func (l *Library) FindMovedShares() func(path string) (Share, bool) {
 	type lost struct {
 		share Share

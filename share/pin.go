@@ -17,23 +17,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// ShareForPin shares the file or directory at path, which is absolute, so that the members of a group can copy it. Like a
-// replica, it is served only by its ID. The argument hidden includes hidden files. Call EndPinShare when the members have their
-// replicas. It returns ErrRefused if path itself is restricted to some peers, and otherwise the errors of Add. The restricted
-// entries of a directory are left out as problems.
-//
-// It is for p2pshare itself, and may change.
-func (l *Library) ShareForPin(ctx context.Context, path string, hidden bool) (Share, error) {
-	return l.ShareForPinExcept(ctx, path, hidden, nil)
-}
-
-// ShareForPinExcept is like ShareForPin, but leaves out the entries that match the patterns of AddOptions.Exclude.
-//
-// It is for p2pshare itself, and may change.
-func (l *Library) ShareForPinExcept(ctx context.Context, path string, hidden bool, exclude []string) (Share, error) {
-	return RecordsOf(l).Make(ctx, report.Owner{Kind: report.OwnerPin}, path, hidden, exclude)
-}
-
 // findDownloadToPin returns the downloaded directory that a pin means, if the user has changed nothing in it. It is pinned under
 // the ID that it came with, although it may have hidden files, and its modes may differ on this disk. It gets the name of its path.
 func (l *Library) findDownloadToPin(ctx context.Context, q add.Request) (r catalog.Record, ok bool) {
@@ -55,8 +38,6 @@ func (l *Library) findDownloadToPin(ctx context.Context, q add.Request) (r catal
 }
 
 // PinShares returns the records of pins. It does not look at their files.
-//
-// It is for p2pshare itself, and may change.
 func (l *Library) PinShares(ctx context.Context) ([]Share, error) {
 	return runUntilClose(ctx, l, func(ctx context.Context) (list []Share, _ error) {
 		all, err := l.catalog.AllOwned()
@@ -69,26 +50,10 @@ func (l *Library) PinShares(ctx context.Context) ([]Share, error) {
 	})
 }
 
-// EndPinShare ends the record that ShareForPin has made of path. It returns false if the record has to stay for now, because it
-// serves as a replica.
-//
-// It is for p2pshare itself, and may change.
-func (l *Library) EndPinShare(ctx context.Context, path string) (gone bool, _ error) {
-	records := RecordsOf(l)
-	owner := report.Owner{Kind: report.OwnerPin}
-	if s, err := records.Find(owner, path); err == nil && records.IsReplica(s) {
-		return false, nil
-	}
-	err := records.End(owner, path)
-	return err == nil, err
-}
-
 // Original has the modes and times of a pinned file or directory. This type is an alias; see package share/names.
 type Original = names.Original
 
 // OriginalOf returns the modes and times of a share for its pin, or the zero value if they are unknown.
-//
-// It is for p2pshare itself, and may change.
 func (l *Library) OriginalOf(s Share) Original {
 	if s.Kind == KindDir {
 		return Original{Attrs: s.Attrs, LinkedSize: s.LinkedSize, Hidden: RecordsOf(l).OptionsOf(s).Hidden}
@@ -102,8 +67,6 @@ func (l *Library) OriginalOf(s Share) Original {
 
 // OmittedFromShare returns the first entries of the shared directory at path that its share lacks, besides Share.Problems:
 // hidden and ignored ones, and files that were created after a download. The results are relative paths with '/'.
-//
-// It is for p2pshare itself, and may change.
 func (l *Library) OmittedFromShare(ctx context.Context, path string) ([]string, error) {
 	return runUntilClose(ctx, l, func(ctx context.Context) ([]string, error) {
 		r, _, err := l.catalog.RowAt(path)
@@ -115,9 +78,7 @@ func (l *Library) OmittedFromShare(ctx context.Context, path string) ([]string, 
 	})
 }
 
-// OmittedFromSeal is like OmittedFromShare, for the entries that SealPathHidden leaves out.
-//
-// It is for p2pshare itself, and may change.
+// OmittedFromSeal is like OmittedFromShare, for the entries that SealForPin leaves out.
 func (l *Library) OmittedFromSeal(ctx context.Context, path string, includeHidden bool) ([]string, error) {
 	return runUntilClose(ctx, l, func(ctx context.Context) ([]string, error) {
 		chosen, err := sealing.Selection{Hidden: includeHidden}.AddOptionsOfShare(l.catalog, path)
@@ -126,21 +87,6 @@ func (l *Library) OmittedFromSeal(ctx context.Context, path string, includeHidde
 		}
 		sealed := catalog.HowAdded{Hidden: chosen.Hidden, Inherited: chosen.Rules.ListInherited()}
 		return l.adder.ListOmitted(ctx, catalog.Record{Share: Share{Path: path, Owner: report.Owner{Kind: report.OwnerPin}}, How: &sealed})
-	})
-}
-
-// FindUnaddedFile returns a file in the shared directory at path that the user has never added, and that ShareAgain would
-// publish. The result is a relative path with '/', or "". A watched directory has none.
-//
-// It is for p2pshare itself, and may change.
-func (l *Library) FindUnaddedFile(ctx context.Context, path string) (string, error) {
-	return runUntilClose(ctx, l, func(ctx context.Context) (string, error) {
-		r, _, err := l.catalog.ByPath(l.PathOfShare(path))
-		how, known := add.OptionsOf(r)
-		if err != nil || !known || r.Kind != KindDir || r.Watch != nil {
-			return "", err
-		}
-		return l.adder.FindNewFile(ctx, r, how)
 	})
 }
 

@@ -137,21 +137,13 @@ func (l *Library) OpenMeant(ctx context.Context, m Meant, o OpenOptions) (*Reade
 // a shared file that was changed or deleted.
 func (l *Library) IsLocal(ctx context.Context, id content.ID) bool { return l.opener.IsLocal(ctx, id) }
 
-// Times returns two functions. The first returns the modification time that the publisher recorded for a file in the
-// directory m, or the zero time if it is unknown. Call this function for the files in the order of ReadMeant. If m is a
-// file, it returns the time of m for any path. Call the second function, end, after the last file.
-func (l *Library) Times(m Meant) (of func(names.Path) time.Time, end func()) {
-	return l.opener.Times(m)
-}
-
 // FetchTimes is like Times, but downloads the times that another peer has published. For a file without a time, it
-// has the time of publishing. It is for p2pshare itself, and may change.
+// has the time of publishing.
 func (l *Library) FetchTimes(ctx context.Context, m Meant) (of func(names.Path) time.Time, end func()) {
 	return l.opener.FetchTimes(ctx, m)
 }
 
 // FindDates returns the argument of Meant.WithDates for the ID in w. Look finds the dates only for a name.
-// It is for p2pshare itself, and may change.
 func (l *Library) FindDates(ctx context.Context, w names.What, o OpenOptions) report.Dates {
 	dates, _ := runUntilClose(ctx, l, func(ctx context.Context) (report.Dates, error) { return l.opener.FindDates(ctx, w, o.Peers), nil })
 	return dates // zero after Close

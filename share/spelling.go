@@ -8,19 +8,13 @@ import (
 )
 
 // AbsolutePath is like filepath.Abs, but ".." behind a symbolic link leads where it does for the system. The path need not exist.
-//
-// It is for p2pshare itself, and may change.
 func AbsolutePath(path string) (string, error) { return filepath.Abs(spelling.Disambiguate(path)) }
 
 // Contains reports whether the absolute path inner is the place outer, or lies inside it, under any spelling.
-//
-// It is for p2pshare itself, and may change.
 func Contains(outer, inner string) bool { return spelling.Read(outer).Contains(spelling.Read(inner)) }
 
 // NewBelowCheck returns a function that reports whether a path lies inside one of many directories. All paths are absolute and
 // clean. It does not wait for a disk that is silent, so it misses the links there.
-//
-// It is for p2pshare itself, and may change.
 func NewBelowCheck(dirs []string) func(path string) bool {
 	known := spelling.NewIndex()
 	known.Load(dirs)
@@ -37,14 +31,10 @@ func NewBelowCheck(dirs []string) func(path string) bool {
 }
 
 // IsSamePlace reports whether two absolute paths lead to one file or directory, which need not exist.
-//
-// It is for p2pshare itself, and may change.
 func IsSamePlace(a, b string) bool { return a == b || spelling.Read(a).IsSame(spelling.Read(b)) }
 
 // ReadSpellings finds out where absolute paths lead now. Call it before FindShareAt, FindRestriction, FindExcluded and
 // FindNameHolder, which do not read links themselves, because they are called for each of many paths.
-//
-// It is for p2pshare itself, and may change.
 func (l *Library) ReadSpellings(paths ...string) { l.catalog.ReadSpellings(paths...) }
 
 // readPath calls ReadSpellings, and returns the clean path.
@@ -55,22 +45,16 @@ func (l *Library) readPath(path string) string {
 }
 
 // FindShareAt returns the share whose limits apply to an absolute path. It may have another spelling, and another name.
-//
-// It is for p2pshare itself, and may change.
 func (l *Library) FindShareAt(path string) (_ Share, found bool) {
 	r, found, _ := l.catalog.StrictestShareAt(filepath.Clean(path)) // Add fails as well if the catalog can't be read
 	return r.Share, found
 }
 
 // PathOfShare returns the spelling under which Add would share an absolute path.
-//
-// It is for p2pshare itself, and may change.
 func (l *Library) PathOfShare(path string) string { return l.catalog.PathOfShare(l.readPath(path)) }
 
 // FindEarlierPlace returns the path of the share that Add has updated when it was last given this path, if a link has been pointed
 // elsewhere since. Otherwise it returns "".
-//
-// It is for p2pshare itself, and may change.
 func (l *Library) FindEarlierPlace(path string) string {
 	earlier := l.catalog.TypedAs(path)
 	if earlier == "" || l.catalog.IsSamePlace(earlier, path) {

@@ -24,6 +24,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // TestEverybodyGetsWhatWasPromised lets Ann do random things, and keeps a list of what her screens have promised. After each
@@ -159,7 +160,7 @@ func (d *modelDevice) add() {
 	p := d.newFile()
 	if old := chooseOne(d.rng, d.promises...); !slices.Contains(d.running, old.command) && old.offerEnds.IsZero() && d.rng.IntN(3) == 0 {
 		p.isOver = true
-		_, err := d.lib.EndPinShare(d.Context(), old.path) // a path has one promise here; the household has several
+		err := RecordsOf(d.lib).End(report.Owner{Kind: report.OwnerPin}, old.path) // a path has one promise here; the household has several
 		d.must(err)
 		p = old
 		*old = promise{name: old.name, path: old.path, id: old.id, network: d.network}
@@ -201,7 +202,7 @@ func (d *modelDevice) pin() {
 	p := d.newFile()
 	p.scope = Scope{Unlisted: true, ByID: true}
 	d.did("pin %s", p.name)
-	_, err := d.lib.ShareForPin(d.Context(), p.path, false)
+	_, err := RecordsOf(d.lib).Make(d.Context(), report.Owner{Kind: report.OwnerPin}, p.path, false, nil)
 	d.must(err)
 }
 

@@ -70,26 +70,24 @@ func (l *Library) Interpret(ctx context.Context, text string, o InterpretOptions
 
 // ParseTyped is the part of Library.Interpret that needs no peer. Use it to refuse invalid input early. It returns a short ID as a
 // name, and FOLDER/PATH as a name of the contact FOLDER. Don't search for its result, which may be a part of a code.
-// It is for p2pshare itself, and may change.
 func ParseTyped(text string, o InterpretOptions) (Meaning, error) {
 	return words.Parse(text, words.Options(o))
 }
 
-// CheckSearchable returns ErrIsCode or its like for a text that is or may be secret. It is for p2pshare itself, and may change.
+// CheckSearchable returns ErrIsCode or its like for a text that is or may be secret.
 func CheckSearchable(text string) error { return words.CheckSearchable(text) }
 
 // IsShortID reports whether a text may be the beginning of a content ID, as lists print it.
-// It is for p2pshare itself, and may change.
 func IsShortID(text string) bool { return names.IsShortID(text) }
 
 // MeetPeers asks peers for their names, and describes those that answer within three seconds. ResolveReceiver knows them while
-// they are connected. It is for p2pshare itself, and may change.
+// they are connected.
 func (l *Library) MeetPeers(ctx context.Context, peers []peer.AddrInfo) []node.Neighbor {
 	return l.words.MeetPeers(ctx, peers)
 }
 
 // CallDevice makes a device known to ResolveReceiver without multicast. It meets the peers, and greets the addresses at which a
-// probe has found the name. It is for p2pshare itself, and may change.
+// probe has found the name.
 func (l *Library) CallDevice(ctx context.Context, name string, peers []peer.AddrInfo) {
 	l.words.CallDevice(ctx, name, peers)
 }

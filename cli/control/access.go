@@ -6,9 +6,6 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/access"
 )
 
-// TokenMin is the minimum length of a token that the user sets.
-const TokenMin = access.TokenMin
-
 // CheckToken returns an error if a user may not set this token. The error does not contain the token.
 func CheckToken(token string) error { return access.CheckToken(token) }
 

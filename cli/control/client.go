@@ -38,13 +38,7 @@ func Connect(ctx context.Context, home string) (*Client, error) {
 	return ConnectOn(ctx, nil, home, false)
 }
 
-// ConnectOwn connects to the peer that this process runs itself. It has no time limit except ctx, because on
-// a busy machine the first answer of that peer can take seconds.
-func ConnectOwn(ctx context.Context, home string) (*Client, error) {
-	return ConnectOn(ctx, nil, home, true)
-}
-
-// ConnectOn is Connect, or ConnectOwn if own is true, on a simulated machine. It is for p2pshare itself, and may change.
+// ConnectOn is Connect, or ConnectOwn if own is true, on a simulated machine.
 func ConnectOn(ctx context.Context, m node.Machine, home string, own bool) (*Client, error) {
 	timeout := api.AnswerTimeout
 	if own {
@@ -64,11 +58,7 @@ func ConnectOn(ctx context.Context, m node.Machine, home string, own bool) (*Cli
 
 // Add shares a path. It calls on(e) for progress and warnings.
 func (c *Client) Add(ctx context.Context, req AddRequest, on func(api.Event)) (*Added, error) {
-	added, err := api.Run[*Added](ctx, c.Client, http.MethodPost, pathShares, req, on, nil)
-	if err == nil && added.Scope == (share.Scope{}) {
-		added.Scope = req.Scope // a daemon of the first version does not report the scope
-	}
-	return added, err
+	return api.Run[*Added](ctx, c.Client, http.MethodPost, pathShares, req, on, nil)
 }
 
 // Get downloads a file or directory. It calls on(e) for progress and notes. If req.Stream is true, the data
@@ -274,7 +264,7 @@ func (c *Client) Pin(ctx context.Context, req groups.PinRequest, on func(api.Eve
 	return done, err
 }
 
-// EndRepeat ends the repetition of a pin. It is for p2pshare itself, and may change.
+// EndRepeat ends the repetition of a pin.
 func (c *Client) EndRepeat(ctx context.Context, req groups.EndRepeatRequest) (*groups.RepeatsEnded, error) {
 	return api.Call[*groups.RepeatsEnded](ctx, c.Client, http.MethodDelete, groups.PathRepeatedPins, req)
 }

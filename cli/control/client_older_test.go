@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
-	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -14,7 +14,6 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/links"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/share"
 )
 
 // TestOlderDaemon sends requests to a peer with an older API, which refuses unknown fields. The client must
@@ -25,9 +24,6 @@ func TestOlderDaemon(t *testing.T) {
 		if req, ok := api.Decode[struct{ What string }](w, r); ok {
 			api.NewStream(w, r, api.ContentTypeLines).Send(&groups.Pinned{Name: req.What})
 		}
-	})
-	mux.HandleFunc("POST "+pathShares, func(w http.ResponseWriter, r *http.Request) {
-		api.NewStream(w, r, api.ContentTypeLines).Send(&Added{Name: "talk"})
 	})
 	mux.HandleFunc("POST "+links.PathServeLink, func(w http.ResponseWriter, r *http.Request) {
 		if _, ok := api.Decode[struct{ What string }](w, r); ok {
@@ -45,14 +41,14 @@ func TestOlderDaemon(t *testing.T) {
 	client := connectFake(t, home)
 	nothing := func(api.Event) {}
 
-	if done, err := client.Pin(t.Context(), groups.PinRequest{What: "talk", Brief: true}, nothing); err != nil || done.Name != "talk" {
+	later := struct {
+		What string `json:"what"`
+		Hint bool   `json:"hint,omitempty" older:"omit"`
+	}{"talk", true}
+	if done, err := api.Run[*groups.Pinned](t.Context(), client.Client, http.MethodPost, groups.PathPins, later, nothing, nil); err != nil || done.Name != "talk" {
 		t.Errorf("a request with a field that can be omitted: %+v, %v", done, err)
 	}
-	private := share.Scope{Unlisted: true}
-	if added, err := client.Add(t.Context(), AddRequest{Path: "/talk", Scope: private}, nothing); err != nil || added.Scope != private {
-		t.Errorf("a restricted share is reported as %+v, %v", added, err)
-	}
-	_, partly := client.ServeLink(t.Context(), links.ServeLinkRequest{What: "talk", Path: "/talk"}, nothing)
+	_, partly := client.Do(t.Context(), http.MethodPost, links.PathServeLink, later)
 	if e := fault.Of(partly); e.Message != "can't be asked for" || !strings.Contains(e.Hint, "restart") {
 		t.Errorf("a request that fails without its new field: %q, hint %q", e.Message, e.Hint)
 	}
@@ -72,35 +68,47 @@ func TestOlderDaemon(t *testing.T) {
 	}
 }
 
-// TestFieldsStay compares the API with testdata/fields.txt, which lists the fields of earlier versions.
-// Programs of these versions need all of them. A field that is new in a request has to be omitted at its zero
-// value, because older daemons refuse it.
-func TestFieldsStay(t *testing.T) {
-	data, err := os.ReadFile("testdata/fields.txt")
-	if err != nil {
-		t.Fatal(err)
+// A daemon of release 0.7.0 refuses a field that it does not know, so a new field of a request must be left out at its zero value.
+func TestNewFieldsOfRequestsAreOptional(t *testing.T) {
+	always := map[string]string{
+		"AddManyRequest":        "paths",
+		"AddRequest":            "path",
+		"DropRequest":           "batch",
+		"EndRepeatRequest":      "path",
+		"ExtendRequest":         "agree to token",
+		"FetchRequest":          "path",
+		"FreeRequest":           "path",
+		"GetRequest":            "what",
+		"InboxRequest":          "id",
+		"JoinRequest":           "line",
+		"KeepRequest":           "choice path",
+		"OfferRequest":          "id",
+		"PinRequest":            "what",
+		"PlanRequest":           "op",
+		"PresenceRequest":       "page visible",
+		"ProbeRequest":          "range",
+		"RemoveActivityRequest": "id",
+		"RemoveRequest":         "what",
+		"ReplaceRequest":        "service",
+		"RestoreRequest":        "dir text",
+		"SharedDirsRequest":     "dirs",
+		"ShowRequest":           "path",
+		"StayRequest":           "activity",
+		"StopLinkRequest":       "url",
+		"TakeDoorRequest":       "code",
+		"UndoRequest":           "path",
+		"UsesRequest":           "id uses",
 	}
-	for line := range strings.Lines(string(data)) {
-		words := strings.Fields(line)
-		var schema struct {
-			Properties map[string]any
-			Required   []string
-		}
-		text, _ := json.Marshal(described().Components.Schemas[words[0]])
-		if err := json.Unmarshal(text, &schema); err != nil {
+	for name, described := range described().Components.Schemas {
+		var schema struct{ Required []string }
+		text, err := json.Marshal(described)
+		if err := errors.Join(err, json.Unmarshal(text, &schema)); err != nil {
 			t.Fatal(err)
 		}
-		always := map[string]bool{"event": true}
-		for _, name := range words[1:] {
-			name, required := strings.CutSuffix(name, "!")
-			always[name] = required
-			if schema.Properties[name] == nil {
-				t.Errorf("%s has no field %q any more", words[0], name)
-			}
-		}
-		for _, name := range schema.Required {
-			if strings.HasSuffix(words[0], "Request") && !always[name] {
-				t.Errorf("%s always has the new field %q: give it omitempty or omitzero", words[0], name)
+
+		for _, field := range schema.Required {
+			if strings.HasSuffix(name, "Request") && !slices.Contains(strings.Fields(always[name]), field) {
+				t.Errorf("%s always has the new field %q: give it omitempty or omitzero", name, field)
 			}
 		}
 	}

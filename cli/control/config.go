@@ -55,7 +55,7 @@ func (s *Server) updateIPFSValue(v *ConfigValue) {
 	}
 }
 
-// Config returns the settings of the peer, by their keys. A peer of an earlier version returns api.ErrNotOffered.
+// Config returns the settings of the peer, by their keys.
 func (c *Client) Config(ctx context.Context) (map[string]ConfigValue, error) {
 	all := map[string]ConfigValue{}
 	for v, err := range api.List[ConfigValue](ctx, c.Client, pathConfig) {

@@ -194,8 +194,6 @@ func examineFollowed(list []share.Followed) (findings []Finding) {
 }
 
 // ExamineFollowedFiles reports the files of a followed directory that are not as its publisher has them.
-//
-// It is for p2pshare itself, and may change.
 func ExamineFollowedFiles(f share.Followed) (findings []Finding) {
 	source := cmp.Or(string(f.Petname), f.Publisher.String())
 	if f.Group != "" {
@@ -216,8 +214,6 @@ func ExamineFollowedFiles(f share.Followed) (findings []Finding) {
 }
 
 // FollowedKeptRemedy is what the user can do about the kept files of a followed directory.
-//
-// It is for p2pshare itself, and may change.
 const FollowedKeptRemedy = "kept files may be the only copies: move those that you need to another place, and delete the others"
 
 // measureHere returns how much of a share is on this disk, and the number of files that are not. Only the share of a followed

@@ -46,23 +46,5 @@ func (s *Server) browseFolder(r *http.Request) (*FolderPage, error) {
 	return localfiles.ReadPage(r, localfiles.ListUsualDirsAndDrives(s.cfg.UserHome, s.folder.Path()), scanMax)
 }
 
-// The answer of GET /folders, and its parts. Package localfiles describes their fields.
-type (
-	FolderPage  = localfiles.FolderPage
-	FolderEntry = localfiles.FolderEntry
-	Place       = localfiles.Place
-	PlaceKind   = localfiles.PlaceKind
-)
-
-// The kinds of a Place.
-const (
-	PlaceHome      = localfiles.PlaceHome
-	PlaceDesktop   = localfiles.PlaceDesktop
-	PlaceDocuments = localfiles.PlaceDocuments
-	PlaceDownloads = localfiles.PlaceDownloads
-	PlacePictures  = localfiles.PlacePictures
-	PlaceMusic     = localfiles.PlaceMusic
-	PlaceVideos    = localfiles.PlaceVideos
-	PlaceFolder    = localfiles.PlaceFolder
-	PlaceDrive     = localfiles.PlaceDrive
-)
+// FolderPage is the answer of GET /folders.
+type FolderPage = localfiles.FolderPage

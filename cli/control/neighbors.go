@@ -30,9 +30,9 @@ type ProbeRequest struct {
 	Range string `json:"range"`           // range of IP addresses to search for peers, such as 192.168.1.0/24
 	Watch bool   `json:"watch,omitempty"` // true: report each change until the connection closes, instead of one list
 	// further devices to list, for example in another subnet: IP:PORT or multiaddrs, with spaces between them
-	Peers string `json:"peers,omitempty" older:"omit"`
+	Peers string `json:"peers,omitempty"`
 	// true: the list begins with this peer, as its neighbors see it; no effect with watch
-	Self bool `json:"self,omitempty" older:"omit"`
+	Self bool `json:"self,omitempty"`
 }
 
 // Neighbor is one line of GET /neighbors. With watch=true, it is an event, and State is set.

@@ -37,7 +37,7 @@ type ExtendRequest struct {
 
 // ReachAnswered reports that an ExtendRequest was recorded.
 type ReachAnswered struct {
-	TakenOut []share.TakenOut `json:"taken_out,omitempty"` // downloads that must not go as far as their folders do now
+	TakenOut []share.TakenOut `json:"taken_out,omitempty"` // never set
 }
 
 func (*ReachQuestionsNow) Event() string { return "reach_questions" }
@@ -96,12 +96,12 @@ func (s *Server) answerReachQuestion(r *http.Request, req ExtendRequest) (api.Ev
 	if err := checkExtension(req.To); err != nil {
 		return nil, err
 	}
-	takenOut, err := s.cfg.Library.AnswerReachQuestion(r.Context(), share.ReachQuestion{To: req.To, Token: req.Token}, req.Agree)
+	err := s.cfg.Library.AnswerReachQuestion(r.Context(), share.ReachQuestion{To: req.To, Token: req.Token}, req.Agree)
 	if errors.Is(err, share.ErrOutdatedQuestion) {
 		return nil, fault.Errorf(fault.Refused, "nothing was changed, because %v", err).OfKind(KindOutdatedQuestion).
 			WithHint("p2pshare status shows which shares wait now")
 	}
-	return &ReachAnswered{TakenOut: takenOut}, err
+	return &ReachAnswered{}, err
 }
 
 // streamReachQuestions sends ReachQuestionsNow whenever the machine has moved, until ctx ends.

@@ -292,9 +292,9 @@ func TestPlacesHaveTheirTranslatedNames(t *testing.T) {
 	}
 	must(0, os.WriteFile(filepath.Join(home, ".config", "user-dirs.dirs"), []byte("XDG_DOWNLOAD_DIR=\"$HOME/Téléchargements\"\nXDG_MUSIC_DIR=\"$HOME/\"\n"), 0o644))(t)
 	got := localfiles.ListUsualDirsAndDrives(home, filepath.Join(home, "missing"))
-	want := []Place{{Kind: PlaceHome, Name: filepath.Base(home), Path: home}, {Kind: PlaceDocuments, Name: "Documents", Path: filepath.Join(home, "Documents")},
-		{Kind: PlaceDownloads, Name: "Téléchargements", Path: filepath.Join(home, "Téléchargements")}}
-	if len(got) < 4 || !slices.Equal(got[:3], want) || got[3].Kind != PlaceDrive {
+	want := []localfiles.Place{{Kind: localfiles.PlaceHome, Name: filepath.Base(home), Path: home}, {Kind: localfiles.PlaceDocuments, Name: "Documents", Path: filepath.Join(home, "Documents")},
+		{Kind: localfiles.PlaceDownloads, Name: "Téléchargements", Path: filepath.Join(home, "Téléchargements")}}
+	if len(got) < 4 || !slices.Equal(got[:3], want) || got[3].Kind != localfiles.PlaceDrive {
 		t.Errorf("the places are %v, want %v and drives", got, want)
 	}
 }

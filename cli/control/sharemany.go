@@ -44,7 +44,7 @@ type AddManyRequest struct {
 	Watch   bool        `json:"watch,omitempty"`   // true: when the files change, share the new version automatically
 	// URL of the web page that opens the shares in any browser; empty: the one in the settings of this peer, if
 	// there is one
-	WebPage string `json:"web_page,omitempty" older:"omit"`
+	WebPage string `json:"web_page,omitempty"`
 
 	AddTerms
 }

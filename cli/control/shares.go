@@ -34,7 +34,7 @@ type AddRequest struct {
 	Watch   bool        `json:"watch,omitempty"`   // true: when the files change, share the new version automatically
 	// URL of the web page that opens the share in any browser; empty: the one in the settings of this peer, if there
 	// is one
-	WebPage string `json:"web_page,omitempty" older:"omit"`
+	WebPage string `json:"web_page,omitempty"`
 
 	AddTerms
 }
@@ -43,7 +43,7 @@ type AddRequest struct {
 type RemoveRequest struct {
 	What string `json:"what"` // name, ID, link or absolute path of the share
 	// the text in "what" as an absolute path in the client's working directory. A share at that path wins over other meanings.
-	Path string `json:"path,omitempty" older:"omit"`
+	Path string `json:"path,omitempty"`
 }
 
 // EntriesRequest is the query of GET /entries: what, literal, peer (repeated), at.

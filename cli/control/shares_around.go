@@ -2,7 +2,6 @@ package control
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"path/filepath"
 
@@ -46,26 +45,10 @@ func (s *Server) listSharedDirs(_ *http.Request, req SharedDirsRequest, out *api
 // SharedDirs returns the shared directories at and above some absolute paths. It may return others as well.
 func (c *Client) SharedDirs(ctx context.Context, dirs []string) (found []share.SharedDir, _ error) {
 	for dir, err := range api.ListOf[SharedDir](ctx, c.Client, http.MethodPost, pathAround, SharedDirsRequest{dirs}) {
-		if errors.Is(err, api.ErrNotOffered) {
-			return c.listAllSharedDirs(ctx)
-		}
 		if err != nil {
 			return nil, err
 		}
 		found = append(found, share.SharedDir(dir))
-	}
-	return found, nil
-}
-
-// listAllSharedDirs is SharedDirs for a daemon of 0.6.0 or earlier.
-func (c *Client) listAllSharedDirs(ctx context.Context) (found []share.SharedDir, _ error) {
-	for listed, err := range c.Shares(ctx) {
-		if err != nil {
-			return nil, err
-		}
-		if listed.Kind == share.KindDir && listed.Owner == "" && !listed.Download {
-			found = append(found, share.SharedDir{Dir: listed.Path, Patterns: listed.Exclude})
-		}
 	}
 	return found, nil
 }

@@ -27,22 +27,22 @@ import (
 
 // StayRequest is the body of POST /stay. It lasts until the client closes the connection, or the peer stops.
 type StayRequest struct {
-	Activity string `json:"activity"`                        // what the command does, for example "syncing a folder"
-	Shares   bool   `json:"shares,omitempty"`                // true: serve the shares meanwhile
-	IPFS     bool   `json:"ipfs,omitempty"`                  // true: use the public IPFS network; with shares, also announce them there
-	Mainline bool   `json:"mainline,omitempty" older:"omit"` // true: also use BitTorrent's Mainline DHT
-	Reports  bool   `json:"reports,omitempty"`               // true: report uploads, and changes of the shares and of their reach
+	Activity string `json:"activity"`           // what the command does, for example "syncing a folder"
+	Shares   bool   `json:"shares,omitempty"`   // true: serve the shares meanwhile
+	IPFS     bool   `json:"ipfs,omitempty"`     // true: use the public IPFS network; with shares, also announce them there
+	Mainline bool   `json:"mainline,omitempty"` // true: also use BitTorrent's Mainline DHT
+	Reports  bool   `json:"reports,omitempty"`  // true: report uploads, and changes of the shares and of their reach
 	// true: serve the downloads that have the option pass_on meanwhile
-	PassesOn bool `json:"passes_on,omitempty" older:"omit"`
+	PassesOn bool `json:"passes_on,omitempty"`
 	// random letters and digits; the shares and downloads with this command are served meanwhile. With shares and without a
 	// command, the shares of commands that have ended are served, too.
-	Command string `json:"command,omitempty" older:"omit"`
+	Command string `json:"command,omitempty"`
 	// true: the shares of the command stay on the local network, because they did so with its earlier peer
-	Nearby bool `json:"nearby,omitempty" older:"omit"`
+	Nearby bool `json:"nearby,omitempty"`
 	// true: of the commands that have ended, serve only the shares of those that have not run beside this one
-	OnlyEarlier bool `json:"only_earlier,omitempty" older:"omit"`
+	OnlyEarlier bool `json:"only_earlier,omitempty"`
 	// with only_earlier: the commands that have run beside this one at its earlier peers, separated by spaces
-	Beside string `json:"beside,omitempty" older:"omit"`
+	Beside string `json:"beside,omitempty"`
 
 	isOwn bool // the command runs the peer
 }
@@ -279,8 +279,6 @@ func (st *stayRequests) setEnd(end StayEnded) {
 
 // HasSuccessor reports whether another peer will serve the shares when this one stops: it restarts or is replaced, or another
 // command that serves will start one.
-//
-// It is for p2pshare itself, and may change.
 func (s *Server) HasSuccessor() bool {
 	s.stays.mu.Lock()
 	defer s.stays.mu.Unlock()

@@ -32,7 +32,7 @@ type SyncRequest struct {
 	Remove string `json:"remove,omitempty"` // name or peer ID of a device to remove from the folder
 
 	// true: a request that changes the patterns of a synced folder makes no code
-	NoCodeForPatterns bool `json:"no_code_for_patterns,omitempty" older:"omit"`
+	NoCodeForPatterns bool `json:"no_code_for_patterns,omitempty"`
 	// true: a request for a folder that has other devices makes no code
 	NoCodeIfJoined bool `json:"no_code_if_joined,omitempty"`
 

@@ -20,18 +20,18 @@ import (
 type AddTerms struct {
 	Until time.Time `json:"until,omitzero"` // time at which the share is removed; left out: never
 	// the share stops when the request POST /stay with this command ends; left out: it lasts
-	Command string `json:"command,omitempty" older:"omit"`
+	Command string `json:"command,omitempty"`
 	// for a path that is or was shared, with restrictions that this request lacks: "keep" keeps them, and "refuse" answers
 	// with an error of the kind drops_restrictions; left out: they are dropped with a warning
-	IfRestricted string `json:"if_restricted,omitempty" older:"omit"`
+	IfRestricted string `json:"if_restricted,omitempty"`
 	// with keep: the people that this request names replace the earlier ones; a private download, a moved file and
 	// a path in a restricted directory are shared as requested
-	OnlyUnnamed bool `json:"only_unnamed,omitempty" older:"omit"`
+	OnlyUnnamed bool `json:"only_unnamed,omitempty"`
 	// with keep: the people that this request names get the path in addition to the earlier ones
-	AddsPeople bool `json:"adds_people,omitempty" older:"omit"`
+	AddsPeople bool `json:"adds_people,omitempty"`
 	// true: if the name belongs to a share of another path, answer with an error of the kind name_taken; left out: the new
 	// share gets the name, with a warning
-	RefuseTakenName bool `json:"refuse_taken_name,omitempty" older:"omit"`
+	RefuseTakenName bool `json:"refuse_taken_name,omitempty"`
 	// absolute path of an earlier share; the new one ends when that would, and stays in the same closed network
 	Continues string `json:"continues,omitempty"`
 	// true: the .p2pignore files above a directory apply to it, also with the rules that they get later

@@ -134,7 +134,6 @@ func TestAllWhoJoinAreOneNetwork(t *testing.T) {
 	}
 }
 
-// Each case has worked with release 0.5.0, or needs only its server.
 func TestJoinedNetworksWorkWithEarlierVersions(t *testing.T) {
 	t.Parallel()
 	for name, roles := range map[string][]string{

@@ -53,10 +53,6 @@ func TestLeftCodesWorkWithEarlierVersions(t *testing.T) {
 	if os.Getenv(lab.EarlierVariable) != "" {
 		roles = []string{"sender", "holder", "receiver"}
 	}
-	probe := lab.NewPeer(t, ipfs...)
-	probe.Binary = os.Getenv(lab.EarlierVariable)
-	_, offered := probe.StartSend(t, "--text", "hello")
-	knowsLongNumbers := strings.Index(offered.Text("code"), "-") == 6
 	for _, old := range roles {
 		t.Run("earlier "+old, func(t *testing.T) {
 			t.Parallel()
@@ -75,7 +71,7 @@ func TestLeftCodesWorkWithEarlierVersions(t *testing.T) {
 				t.Fatalf("send: exit %d\n%s", code, send.Stderr)
 			}
 			long := offered.Text("code")
-			if hasBoth := knowsLongNumbers || old == "receiver"; (strings.Index(long, "-") == 6) != hasBoth {
+			if hasBoth := old == "sender"; (strings.Index(long, "-") == 6) != hasBoth {
 				t.Errorf("the code is %s; want six digits: %t", long, hasBoth)
 			}
 			for role, code := range map[string]string{"receiver": long, "other": long[:4] + long[strings.Index(long, "-"):]} {

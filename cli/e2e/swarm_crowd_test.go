@@ -204,23 +204,6 @@ func TestSwarmWhoseDevicesAreApartNeedsTheSharer(t *testing.T) {
 	})
 }
 
-func TestSwarmCallsAnEarlierReleaseUnknown(t *testing.T) {
-	t.Parallel()
-	earlier := os.Getenv(lab.EarlierVariable)
-	if earlier == "" {
-		t.Skipf("needs the path of an earlier release in %s", lab.EarlierVariable)
-	}
-	s := newSwarm(t, swarmPlan{topology: (*lab.Network).Classroom, receivers: 2, sharerMegabits: 10, bytes: 3e6, split: equalFiles(50)})
-	s.receivers[0].Binary = earlier
-	s.startAdd()
-	s.downloadWith(s.startGet).run()
-
-	s.awaitCrowd("the end", func(e lab.Event) bool {
-		return e.Number("have") == 1 && e.Number("unknown") == 1 && e.Number("downloading") == 0
-	})
-	s.checkOutcomes("done", "unconfirmed")
-}
-
 // Half of each chunk group is new. Six devices that each got their ranges from the sharer would cost three copies.
 func TestSwarmOfUpdatesSparesTheSharer(t *testing.T) {
 	t.Parallel()

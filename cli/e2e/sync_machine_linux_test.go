@@ -43,7 +43,7 @@ func newSyncMachine(t *testing.T, name string) *syncMachine {
 }
 
 func (m *syncMachine) Describe() synclab.Setup {
-	return synclab.Setup{Name: m.name, Folder: m.folder, Disk: m.disk, Home: m.Home, HomeDisk: m.homeDisk, Earlier: m.Binary != ""}
+	return synclab.Setup{Name: m.name, Folder: m.folder, Disk: m.disk, Home: m.Home, HomeDisk: m.homeDisk}
 }
 
 func (m *syncMachine) IsOn() bool { return m.daemon != nil }

@@ -34,7 +34,7 @@ var briefHints = map[error]string{
 	report.ErrOnlyLocal:       "p2pshare lan lists what is shared here; " + OtherNetworksRemedy,
 }
 
-// Sentence returns the message with its values. The message of an older daemon has none, and neither has one that was replaced.
+// Sentence returns the message with its values. A message that was replaced has none.
 func (e *Error) Sentence() report.Sentence {
 	if !e.hasMessage(e.Parts) {
 		return report.Sentence{{Text: e.Message}}

@@ -3,8 +3,6 @@
 // sending errors is left to other packages.
 //
 // Of converts any error to an Error; Errorf creates a new one. Begin reading at the table of causes.
-//
-// It is for p2pshare itself, and may change.
 package fault
 
 import (

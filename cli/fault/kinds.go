@@ -2,7 +2,7 @@ package fault
 
 import "strings"
 
-// The values of Error.Kind on which the program branches. These names are for p2pshare itself, and may change.
+// The values of Error.Kind on which the program branches.
 const (
 	KindExists        = "exists"
 	KindGroupDamaged  = "group_damaged"
@@ -21,12 +21,11 @@ const (
 	kindTimeout    = "timeout"
 )
 
-// KeyCommandRuns is the key of the error that a peer still works for its command. It is for p2pshare itself, and may change.
+// KeyCommandRuns is the key of the error that a peer still works for its command.
 const KeyCommandRuns = "error.command_runs"
 
-// IsAboutSyncedFolder reports whether the key of e is one of a synced folder. It is for p2pshare itself, and may change.
+// IsAboutSyncedFolder reports whether the key of e is one of a synced folder.
 func (e *Error) IsAboutSyncedFolder() bool { return strings.HasPrefix(e.Key, "sync.") }
 
-// IsDeadline reports whether e has no better cause than a deadline, and is not known to be ErrOutOfTime. It is for p2pshare itself,
-// and may change.
+// IsDeadline reports whether e has no better cause than a deadline, and is not known to be ErrOutOfTime.
 func (e *Error) IsDeadline() bool { return e.Code == Unreachable && e.Kind == kindTimeout }

@@ -94,7 +94,7 @@ func gapRemedy(key string) string {
 	return "try again, or look into a folder with p2pshare ls DEVICE/FOLDER"
 }
 
-// WithLANRemedy returns a copy of e, the error for u, with a better remedy than LANRemedy. It is for p2pshare itself, and may change.
+// WithLANRemedy returns a copy of e, the error for u, with a better remedy than LANRemedy.
 func (e *Error) WithLANRemedy(u *share.UnaskedError, remedy string) *Error {
 	c := *e
 	if c.Code == Unreachable { // otherwise the hint is about something else, such as a timeout

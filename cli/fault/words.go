@@ -40,9 +40,4 @@ func explainHowToOpen(address *report.WebAddressError) string {
 	return "open it in a browser; if it offers files, you can also run " + curl + " -fOJ " + QuoteForShell("http://x:"+address.Secret+"@"+address.Host+"/")
 }
 
-// HintForPath returns the hint for a request dir/inside, if dir is neither a device nor a shared folder.
-func HintForPath(dir, inside string) string {
-	return "no device or shared folder " + QuoteForShell(dir) + " was found that could have " + QuoteForShell(inside) + "\n" + lookAroundHint
-}
-
 const lookAroundHint = "p2pshare lan shows the devices here, and p2pshare trust DEVICE --as CONTACT saves one as a contact, for CONTACT/NAME"

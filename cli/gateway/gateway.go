@@ -17,8 +17,6 @@
 // be downloaded: see headers.go.
 //
 // Begin reading at Gateway.serveRequestedContent. The drive and links have one WebDAV handler, in dav.go.
-//
-// It is for p2pshare itself, and may change.
 package gateway
 
 import (
@@ -80,9 +78,9 @@ type Config struct {
 	// OnlyLocal is true if everything that is served is a share of this peer. An archive then leaves out the files that
 	// were changed or deleted, and lists them. A request for such a file is told why it fails.
 	OnlyLocal bool
-	// Message, if set, is added to archives as a text file. It is for p2pshare itself, and may change.
+	// Message, if set, is added to archives as a text file.
 	Message string
-	// Made is the date of the text files that are added to archives. It is for p2pshare itself, and may change.
+	// Made is the date of the text files that are added to archives.
 	Made time.Time
 	// Base is the URL for links in directory listings. If it is empty, the links begin with /b3/HASH.
 	Base string

@@ -19,8 +19,6 @@
 //
 // The section serverPages has no choices. Its texts for HTML can contain elements, and its keys "day" and
 // "dayAndTime" have formats for package time.
-//
-// It is for p2pshare itself, and may change.
 package language
 
 import (

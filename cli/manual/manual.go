@@ -1,7 +1,5 @@
 // Package manual contains the pages of the user manual, one Markdown file for each topic, and the details of single
 // commands, one text file for each. Package cli shows them in the terminal.
-//
-// It is for p2pshare itself, and may change.
 package manual
 
 import (

@@ -10,8 +10,6 @@
 // After a change of the sources, run in this directory:
 //
 //	npm ci --ignore-scripts && npm run build
-//
-// It is for p2pshare itself, and may change.
 package page
 
 import (

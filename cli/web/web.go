@@ -14,8 +14,6 @@
 //
 // Text from other peers may be hostile, so it is only inserted with textContent. The Content-Security-Policy
 // blocks other ways (Trusted Types).
-//
-// It is for p2pshare itself, and may change.
 package web
 
 import (

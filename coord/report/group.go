@@ -86,18 +86,13 @@ type Status struct {
 	DiskAway bool   `json:"disk_away,omitempty"` // the disk with this member's replicas is not mounted
 	// DiskBroken means that the disk with this member's replicas is mounted, but fails or is read-only.
 	DiskBroken bool `json:"disk_broken,omitempty"`
-	// Cramped has the lookup forms of some names whose last earlier version a member of release 0.4.0 has deleted for room.
-	Cramped []string `json:"cramped,omitempty"`
 	// Displaced has some names of which this member has lately deleted an earlier version, to make room for a newer one.
 	Displaced []string `json:"displaced,omitempty"`
 	// Damaged has the lookup forms of some names of which this member has a damaged earlier version.
 	Damaged []string `json:"damaged,omitempty"`
-	// KeepsVotersOdd means that this member, as leader, makes the number of voters odd after the loss of a voter. Members up to
-	// 0.4.0 do not.
+	// Each member sets KeepsVotersOdd and PromotesFirst; see IsOutdated.
 	KeepsVotersOdd bool `json:"keeps_voters_odd,omitempty"`
-	// PromotesFirst means that this member, as leader, gives a successor its vote before a voter goes. Members up to 0.5.0 do
-	// that only for the only voter.
-	PromotesFirst bool `json:"promotes_first,omitempty"`
+	PromotesFirst  bool `json:"promotes_first,omitempty"`
 	// KeepsOneVoter means that the group has one voter because an admin has revoked a vote. Then invited voters only succeed it.
 	KeepsOneVoter bool `json:"keeps_one_voter,omitempty"`
 	// DiskHangs means that a write to this member's log has been waiting for its disk for seconds.
@@ -105,6 +100,10 @@ type Status struct {
 	// CatchingUp means that this member has been receiving changes for seconds, usually over a slow connection.
 	CatchingUp bool `json:"catching_up,omitempty"`
 }
+
+// IsOutdated reports whether the member lacks an ability that all members must have. It needs an update of p2pshare, and its
+// copies justify no deletion.
+func (s Status) IsOutdated() bool { return !s.KeepsVotersOdd || !s.PromotesFirst }
 
 // Freshness describes how current an answer is.
 type Freshness struct {

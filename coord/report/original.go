@@ -57,7 +57,7 @@ func (s *Source) OriginalOf(name names.Name) names.Original {
 }
 
 // MayLackOriginals reports whether the source has as many modes and times as fit, so that older names may have lost theirs. s may be
-// nil. It is for p2pshare itself, and may change.
+// nil.
 func (s *Source) MayLackOriginals() bool {
 	count := 0
 	for _, entry := range s.listEntries() {

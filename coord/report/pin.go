@@ -19,7 +19,7 @@ type Pin struct {
 	Index    uint64     `json:"index"`
 	Source   *Source    `json:"source,omitempty"`
 	Names    []string   `json:"names,omitempty"` // in the form that is displayed
-	// Dates has the time at which each of Names was pinned, in Unix milliseconds. Members before 0.3.0 leave it out.
+	// Dates has the time at which each of Names was pinned, in Unix milliseconds.
 	Dates []int64 `json:"dates,omitempty"`
 
 	Wanted   int    `json:"wanted,omitempty"`   // wanted number of replicas; for ReplicasAll, the number of members that store replicas
@@ -33,11 +33,11 @@ type Pin struct {
 	Storing  int    `json:"storing,omitempty"`  // with Lack: how many members store replicas, including offline ones; 0: unknown
 
 	// Scores has the holders and the members around them, in the order in which they are considered; only if an explanation was
-	// requested. Members before 0.3.0 leave it out.
+	// requested.
 	Scores []Score `json:"scores,omitempty"`
 }
 
-// Score is the result of the rendezvous hashing for one member and one content. It is for p2pshare itself, and may change.
+// Score is the result of the rendezvous hashing for one member and one content.
 type Score struct {
 	Peer Peer `json:"peer"`
 	// a hash of the content and the member, weighted by the member's capacity, in thousandths; the lowest scores win
@@ -88,12 +88,11 @@ type Holding struct {
 	Fetching bool    `json:"fetching,omitempty"`
 	Rate     int64   `json:"rate,omitempty"`    // bytes per second, during a download
 	Problem  Problem `json:"problem,omitempty"` // why there is no replica
-	// Nothing means that the content is neither stored nor shared here. Older versions never set it.
+	// Nothing means that the content is neither stored nor shared here.
 	Nothing bool `json:"nothing,omitempty"`
 	// DiskFull means that the disk has no space for the content. In this case, Problem is ProblemRoom.
 	DiskFull bool `json:"disk_full,omitempty"`
-	// AwaitsAttrs means that the member has a directory, but not yet the times, modes and links of its files. Release 0.5.0
-	// does not set it after a failed download.
+	// AwaitsAttrs means that the member has a directory, but not yet the times, modes and links of its files.
 	AwaitsAttrs bool `json:"awaits_attrs,omitempty"`
 	// LastSource has the modes and times with which unpinned content was pinned.
 	LastSource *Source `json:"last_source,omitempty"`
@@ -101,10 +100,10 @@ type Holding struct {
 	// its whole size, but the member may have most of the files already.
 	Volunteers bool `json:"volunteers,omitempty"`
 	// StandsIn means that the member makes a replica for a holder that is offline or can't store it. CanStandIn means that it would,
-	// because the pin lacks one. Members up to 0.5.0 set neither.
+	// because the pin lacks one.
 	StandsIn   bool `json:"stands_in,omitempty"`
 	CanStandIn bool `json:"can_stand_in,omitempty"`
-	// KeepsFirst means that the member is newer than 0.4.0, and so keeps the first version of each name.
+	// KeepsFirst is set with Verified, except by a member that needs an update of p2pshare.
 	KeepsFirst bool `json:"keeps_first,omitempty"`
 	// RoomTakenBy is set with ProblemRoom if the content would fit without the earlier versions of names.
 	RoomTakenBy RoomTaker `json:"room_taken_by,omitzero"`

@@ -70,11 +70,11 @@ type Replacement struct {
 	KeepsFirst bool `json:"keeps_first,omitempty"`
 	// earlier versions of the name that members delete, or have deleted, to make room for this one
 	Displaced []Displaced `json:"displaced,omitempty"`
-	// true: no holder that is online has space for an earlier version beside this one
+	// never set; see "displaced"
 	Cramped bool `json:"cramped,omitempty"`
 	// dates of the earlier versions that the members that are online have deleted for room during the request
 	Evicted []time.Time `json:"evicted,omitempty"`
-	// members that run an older program, and may delete a replaced version at once
+	// members that need an update of p2pshare, and may delete a replaced version at once
 	Outdated []Peer `json:"outdated,omitempty"`
 }
 
@@ -134,8 +134,6 @@ type Verdict struct {
 }
 
 // Unpinned is the result of unpinning a name, a content or an earlier version.
-//
-// It is for p2pshare itself, and may change.
 type Unpinned struct {
 	Index       uint64               // log index of the change
 	ID          content.ID           // content that is not pinned any more; zero: it has another name, or is unknown
@@ -148,8 +146,6 @@ type Unpinned struct {
 	// Later means that the named version is not deleted at once. It goes after a day if Current is set, and otherwise when the
 	// current version has its copies.
 	Later bool
-	// Keeping are members of earlier releases, which keep the named version like any other earlier one.
-	Keeping []Peer
 	// StaysAsEarlier means that the named version was also an earlier one than Current, and stays as that.
 	StaysAsEarlier bool
 	// EndedExpiry means that the named version had an expiry, which Current has not.

@@ -22,7 +22,7 @@ const (
 	sourceEntriesMax = 8
 )
 
-// CutPlacementKey reads the entry with which a text ends. It is for p2pshare itself, and may change.
+// CutPlacementKey reads the entry with which a text ends.
 func CutPlacementKey(text string) (key content.ID, found bool) {
 	digits, found := strings.CutPrefix(text[max(0, len(text)-placementEntryLen):], placementPrefix)
 	if !found {
@@ -33,7 +33,6 @@ func CutPlacementKey(text string) (key content.ID, found bool) {
 }
 
 // PlacementKey returns the ID by which the content is placed, unless that is its own. Only its beginning is set. s may be nil.
-// It is for p2pshare itself, and may change.
 func (s *Source) PlacementKey() (key content.ID, found bool) {
 	entries := s.listEntries()
 	if len(entries) == 0 {
@@ -42,7 +41,7 @@ func (s *Source) PlacementKey() (key content.ID, found bool) {
 	return CutPlacementKey(entries[len(entries)-1])
 }
 
-// WithPlacementKey returns a source that places its content like the content key. It is for p2pshare itself, and may change.
+// WithPlacementKey returns a source that places its content like the content key.
 func (s Source) WithPlacementKey(key content.ID) *Source {
 	s.Addrs = slices.DeleteFunc(slices.Clone(s.Addrs), isPlacementEntry)
 	if len(s.Addrs) >= sourceEntriesMax {

@@ -3,7 +3,7 @@ package report
 import sharereport "github.com/p2pshare/p2pshare/share/report"
 
 // Sentences has the values of those texts in an answer that mention a member, so that a terminal can show its name. The texts
-// themselves stay strings, because scripts know them. It is for p2pshare itself, and may change.
+// themselves stay strings, because scripts know them.
 type Sentences []sharereport.Sentence
 
 // Add returns the text of a sentence, and keeps its values if it has any.
@@ -14,7 +14,7 @@ func (all *Sentences) Add(s sharereport.Sentence) string {
 	return s.String()
 }
 
-// Find returns the sentence that has made a text. Any other text, such as that of an older daemon, has only words.
+// Find returns the sentence that has made a text. Any other text has only words.
 func (all Sentences) Find(text string) sharereport.Sentence {
 	for _, s := range all {
 		if s.String() == text {

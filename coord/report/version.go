@@ -1,7 +1,6 @@
 package report
 
 import (
-	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
@@ -31,14 +30,8 @@ type Versions struct {
 	// List has the versions that have a complete or damaged copy, newest first. It has the current version even if that has none.
 	List   []Version
 	Silent []Peer // members that did not answer
-	// Outdated are members that run a program from before 0.3.0. They delete a version a day after it was replaced, or even
-	// at once.
+	// Outdated are members that need an update of p2pshare. They may delete a version early, so their copies justify no deletion.
 	Outdated []Peer
-	// Copying are members that are newer than 0.3.0. Only they copy and repair earlier versions, and keep one a month for a year.
-	Copying []Peer
-	// Keeping are members that are newer than 0.4.0. Only they keep the first version, and delete none for another name's pin.
-	Keeping []Peer
-	Cramped []Peer // members of release 0.4.0 that have room for the current version, but for no earlier one
 	// Displaced are the earlier versions that members delete, or have deleted, to make room for the current one.
 	Displaced []Displaced
 	// IsMakingRoom is true if a member has the current version, and has not chosen yet which ones it displaces.
@@ -57,11 +50,4 @@ type Displaced struct {
 	Date    time.Time  `json:"date"` // time at which the version was pinned
 	ID      content.ID `json:"id"`
 	Members []Peer     `json:"members,omitempty"` // members that delete their copies, or have done so
-}
-
-// LacksRoom reports whether the members that have answered keep no earlier version for lack of room, now or in a moment.
-func (vs Versions) LacksRoom() bool {
-	hasRoom := func(member Peer) bool { return !slices.Contains(vs.Cramped, member) }
-	stays := func(v Version) bool { return v.ID != vs.List[0].ID && slices.ContainsFunc(v.Copies, hasRoom) }
-	return len(vs.Cramped) > 0 && !slices.ContainsFunc(vs.List, stays)
 }

@@ -17,8 +17,6 @@
 //
 // Begin with Index.Resolve. versions.go and secondname.go find earlier versions, stage.go encrypts for the readers that
 // choice.go finds, and owner.go stores what a recovery phrase needs.
-//
-// It is for p2pshare itself, and may change.
 package sealed
 
 import (

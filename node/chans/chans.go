@@ -1,7 +1,5 @@
 // Package chans sends to channels and waits for them without blocking for ever. Its Bell wakes all goroutines that wait
 // for a change.
-//
-// It is for p2pshare itself, and may change.
 package chans
 
 import (

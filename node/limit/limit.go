@@ -14,8 +14,6 @@
 // With slots (slots.go), only some flows share the rate at a time. A [Counter] limits numbers instead of rates.
 //
 // Source: Goyal, Vin, Cheng, "Start-time Fair Queuing", SIGCOMM 1996.
-//
-// It is for p2pshare itself, and may change.
 package limit
 
 import (
@@ -113,11 +111,6 @@ func (q *Queue) Enqueue(name string, bytes int) *Turn { return q.EnqueueFor(name
 
 // Ask is the earlier name of Enqueue.
 func (q *Queue) Ask(name string, bytes int) *Turn { return q.Enqueue(name, bytes) }
-
-// AskFor is the earlier name of EnqueueFor.
-func (q *Queue) AskFor(name, member string, bytes int) *Turn {
-	return q.EnqueueFor(name, member, bytes)
-}
 
 // EnqueueFor is like Enqueue, but for one member of a flow, for example for one peer of a network. The member's earlier
 // turns come first.

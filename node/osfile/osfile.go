@@ -5,8 +5,6 @@
 //
 // Two rules of Windows remain for callers. A directory can't be renamed while a file in it is open. And only
 // files can be locked, but not directories.
-//
-// It is for p2pshare itself, and may change.
 package osfile
 
 import (

@@ -1,7 +1,5 @@
 // Package pace limits transfer rates. It uses package limit for the decisions and adds the clock and the
 // waiting. It does not read or write the data itself.
-//
-// It is for p2pshare itself, and may change.
 package pace
 
 import (

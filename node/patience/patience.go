@@ -6,8 +6,6 @@
 // up only one step. During the other steps, the process reads what has arrived.
 //
 // Go's race detector makes programs several times slower, so a build with it waits several times as long.
-//
-// It is for p2pshare itself, and may change.
 package patience
 
 import (

@@ -5,8 +5,6 @@
 //			break
 //		}
 //	}
-//
-// It is for p2pshare itself, and may change.
 package retry
 
 import (

@@ -1,7 +1,5 @@
 // Package strictjson decodes JSON that a stranger has written. It refuses JSON that two parsers could understand
 // differently. Start with Decode.
-//
-// It is for p2pshare itself, and may change.
 package strictjson
 
 import (

@@ -5,8 +5,6 @@
 //	TESTS=soak go test ./coord -run TestSimulation   one test at its full length, for minutes or hours
 //
 // The variable works in every package, and the test cache takes it into account.
-//
-// It is for p2pshare itself, and may change.
 package testset
 
 import (

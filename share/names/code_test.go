@@ -39,7 +39,7 @@ func TestNewCodeParses(t *testing.T) {
 			t.Errorf("ParseCode(%q) = %v, %v; LooksLikeCode = %v", c, got, err, LooksLikeCode(c.String()))
 		}
 		seen[c] = true
-		more := c.AddDigits()
+		more := Code{Number: c.Number + "07", Words: c.Words}
 		link, err := ParseCodeLink(CodeLink{Code: more}.OnPage("https://share.example/"))
 		if got, errMore := ParseCode(more.String()); got != more || errMore != nil || len(more.Number) != codeDigitsMax || link.Code != c || err != nil {
 			t.Errorf("ParseCode(%q) = %v, %v; its page link has the code %v, %v", more, got, errMore, link.Code, err)

@@ -8,9 +8,12 @@ import (
 	"unicode/utf8"
 )
 
+// beginningMin is how many letters of an incomplete word a Matcher needs.
+const beginningMin = 3
+
 // Matcher compares names with a query as a person would. It ignores accents, and accepts the beginning of a word: "cafe" and
 // "caf" match "Café.jpg". No index can do that, because the keys of words have their accents. Its methods are safe for
-// concurrent use. It is for p2pshare itself, and may change.
+// concurrent use.
 type Matcher struct {
 	query Query  // its texts are in plain form
 	words []word // for query.Words
@@ -24,7 +27,7 @@ type word struct {
 	mayBegin bool // a longer word that begins with it matches too
 }
 
-// NewMatcher returns a Matcher for q. It is for p2pshare itself, and may change.
+// NewMatcher returns a Matcher for q.
 func NewMatcher(q Query) *Matcher {
 	m := &Matcher{query: q}
 	for _, w := range q.Words {
@@ -39,7 +42,7 @@ func NewMatcher(q Query) *Matcher {
 	return m
 }
 
-// Match reports whether a file with this name and size in bytes matches the query. It is for p2pshare itself, and may change.
+// Match reports whether a file with this name and size in bytes matches the query.
 func (m *Matcher) Match(n Name, size int64) bool {
 	if !m.MatchSize(size) {
 		return false
@@ -48,14 +51,14 @@ func (m *Matcher) Match(n Name, size int64) bool {
 	return m.hasAllWords(form) && m.passesFilters(form)
 }
 
-// MatchSize reports whether a size in bytes is within the query's limits. It is for p2pshare itself, and may change.
+// MatchSize reports whether a size in bytes is within the query's limits.
 func (m *Matcher) MatchSize(size int64) bool {
 	return size >= m.query.Min && (m.query.Max == 0 || size <= m.query.Max)
 }
 
 // MatchPath reports whether the entry at p in a shared directory matches, whatever its size. The words may be anywhere in the
 // directory's name and the path. But the entry's own name must have one of them, or a wanted extension, so that the name of a
-// directory does not find all its files. It is for p2pshare itself, and may change.
+// directory does not find all its files.
 func (m *Matcher) MatchPath(dir Name, p Path) bool {
 	start := strings.LastIndexByte(string(p), '/') + 1
 	form := m.convert(string(p[start:]))
@@ -123,7 +126,6 @@ func isWordBoundary(text string, at int) bool {
 }
 
 // PlainForm returns s without case, accents and typographic quotes. It is only for comparing, and is in no key.
-// It is for p2pshare itself, and may change.
 func PlainForm(s string) string { return new(plainForms).convert(s) }
 
 // plainForms caches the plain forms of characters, which makes a search of many names twenty times as fast.

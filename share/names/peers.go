@@ -224,7 +224,7 @@ func ParsePetname(s string) (Petname, error) {
 }
 
 // IsTypedAlias reports whether text is the name of a device as people type or paste it: in any case, with any kind of
-// apostrophe, and with spaces or quotes around it. It is for p2pshare itself, and may change.
+// apostrophe, and with spaces or quotes around it.
 func IsTypedAlias(text, alias string) bool {
 	text = straightenApostrophes(strings.TrimSpace(text))
 	alias = straightenApostrophes(strings.TrimSpace(alias))

@@ -257,26 +257,13 @@ func (q Query) String() string {
 }
 
 // Match reports whether a file with this name and size in bytes matches q.
-func (q Query) Match(n Name, size int64) bool { return q.matchName(n, size, false) }
-
-// beginningMin is how many letters of an incomplete word MatchBeginnings and a Matcher need.
-const beginningMin = 3
-
-// MatchBeginnings is Match, but also accepts incomplete words: "urlau" matches "Urlaub.jpg". Only local
-// searches can do this, because the indexes of other peers have digests of whole words.
-func (q Query) MatchBeginnings(n Name, size int64) bool { return q.matchName(n, size, true) }
-
-func (q Query) matchName(n Name, size int64, beginnings bool) bool {
+func (q Query) Match(n Name, size int64) bool {
 	form := n.Lookup()
 	words := IndexWords(form)
 	has := func(w string) bool { _, ok := slices.BinarySearch(words, w); return ok }
-	begins := func(w string) bool {
-		i, ok := slices.BinarySearch(words, w)
-		return ok || (beginnings && utf8.RuneCountInString(w) >= beginningMin && i < len(words) && strings.HasPrefix(words[i], w))
-	}
 	occurs := func(text string) bool { return strings.Contains(form, text) }
 	ends := func(ext string) bool { return strings.HasSuffix(form, "."+ext) && len(form) > len(ext)+1 }
-	return !slices.ContainsFunc(q.Words, func(w string) bool { return !begins(w) }) &&
+	return !slices.ContainsFunc(q.Words, func(w string) bool { return !has(w) }) &&
 		!slices.ContainsFunc(q.Texts, func(t string) bool { return !occurs(t) }) &&
 		!slices.ContainsFunc(q.Not, has) && !slices.ContainsFunc(q.NotTexts, occurs) &&
 		(len(q.Ext) == 0 || slices.ContainsFunc(q.Ext, ends)) && !slices.ContainsFunc(q.NotExt, ends) &&

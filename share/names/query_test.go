@@ -104,27 +104,3 @@ func TestQueryMatch(t *testing.T) {
 		}
 	}
 }
-
-func TestQueryMatchBeginnings(t *testing.T) {
-	for _, tt := range []struct {
-		query, name string
-		want        bool
-	}{
-		{"urlau", "Urlaub.jpg", true},
-		{"urlaub", "Urlaub.jpg", true},
-		{"laub", "Urlaub.jpg", false},
-		{"2024 urlau", "Urlaubsfotos 2024.zip", true},
-		{"urlau -foto", "Urlaub Fotos.jpg", true}, // an excluded word must match completely
-		{"urlau -fotos", "Urlaub Fotos.jpg", false},
-		{"ur", "Urlaub.jpg", false},
-		{"zzz", "Urlaub.jpg", false},
-	} {
-		q, err := ParseQuery(tt.query)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := q.MatchBeginnings(Name(tt.name), 1); got != tt.want {
-			t.Errorf("%q, %q: %v, want %v", tt.query, tt.name, got, tt.want)
-		}
-	}
-}

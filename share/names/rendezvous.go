@@ -57,15 +57,6 @@ func (r Rendezvous) Token(receiver, sender peer.ID) string {
 // ShortNumber returns the first four digits of the number.
 func (c Code) ShortNumber() string { return c.Number[:min(len(c.Number), codeDigitsMin)] }
 
-// AddDigits returns c with two more digits in its number, such as 482107-guitar-river-lamp. For earlier versions, the whole
-// number is announced in the public IPFS DHT. With more digits, strangers must search for more numbers to list the senders.
-func (c Code) AddDigits() Code {
-	for len(c.Number) < codeDigitsMax {
-		c.Number += string(rune('0' + randomBelow(10)))
-	}
-	return c
-}
-
 // MainlineSecret returns the secret with which sender and receiver meet in the Mainline DHT. Key does not reveal it.
 func (r Rendezvous) MainlineSecret() []byte {
 	sum := sha256.Sum256(append([]byte("p2pshare/mainline/code/1"), r.secret...))

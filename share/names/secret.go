@@ -42,7 +42,7 @@ const (
 // RecoveryKeyPrefix is printed before the digits of a group's recovery key, which alone look like a content ID.
 const RecoveryKeyPrefix = "p2pshare-recovery-"
 
-// FindSecret returns which secret a typed text may contain. It is for p2pshare itself, and may change.
+// FindSecret returns which secret a typed text may contain.
 func FindSecret(text string) Secret {
 	switch {
 	case hasPastedWord(text, InvitationPrefix):

@@ -176,7 +176,7 @@ func cutPrefix(s string) (name, prefix string, ok bool) {
 }
 
 // AsVersion reads the end of @GROUP/NAME#9f3c21ab as a Prefix. ParseWhat leaves it in the name, because a pin may have that
-// very name. It is for p2pshare itself, and may change.
+// very name.
 func (w What) AsVersion() (_ What, ok bool) {
 	text, prefix, ok := cutPrefix(string(w.Name))
 	name, err := ParseName(text)

@@ -45,7 +45,7 @@ type Activity struct {
 	Batch Batch `json:"batch,omitzero"`
 }
 
-// Batch identifies the downloads that one action of the user has started. It is for p2pshare itself, and may change.
+// Batch identifies the downloads that one action of the user has started.
 type Batch struct {
 	ID    string `json:"id"`    // chosen by the client; at most 64 bytes
 	Count int    `json:"count"` // number of all its downloads

@@ -70,7 +70,7 @@ func (s Share) InheritScope(scope Scope) Share {
 	return s
 }
 
-// Extension is a way in which the area of shares can grow, if the user agrees. It is for p2pshare itself, and may change.
+// Extension is a way in which the area of shares can grow, if the user agrees.
 type Extension string
 
 const (
@@ -78,7 +78,7 @@ const (
 	ExtendAnywhere Extension = "anywhere" // to all networks; shares with Scope.LANOnly never get that far
 )
 
-// ReachCause is the reason why shares wait for an extension. It is for p2pshare itself, and may change.
+// ReachCause is the reason why shares wait for an extension.
 type ReachCause string
 
 const (
@@ -88,7 +88,7 @@ const (
 	CauseJoined        ReachCause = "joined"         // this peer reaches beyond the local network
 )
 
-// ReachQuestion asks whether some shares may be served farther than their user was told. It is for p2pshare itself, and may change.
+// ReachQuestion asks whether some shares may be served farther than their user was told.
 type ReachQuestion struct {
 	To    Extension    `json:"to"`
 	Cause ReachCause   `json:"cause"`           // of the first share
@@ -98,8 +98,7 @@ type ReachQuestion struct {
 	Token string `json:"token,omitempty"`
 }
 
-// TakenOut is a download that a shared directory has lost, because the directory goes farther than the download may.
-// Only a daemon of release 0.3.0 reports one.
+// TakenOut is the type of a field of the API that is never set.
 type TakenOut struct {
 	Dir      string `json:"dir"`      // absolute path of the directory
 	Download string `json:"download"` // absolute path of the download

@@ -17,7 +17,7 @@ type Crowd struct {
 	Devices     int `json:"devices"`     // number of all devices, including those that have stopped
 	Have        int `json:"have"`        // those that have verified all of it
 	Downloading int `json:"downloading"` // those that are downloading it now
-	Unknown     int `json:"unknown"`     // those that do not report how far they are, such as earlier releases
+	Unknown     int `json:"unknown"`     // those that do not report how far they are, such as other implementations
 	// bytes that the slowest device has, of those that download and report; left out: there is none, or it has nothing
 	Slowest int64 `json:"slowest,omitempty"`
 	// true: some devices are downloading, and can get the rest from devices that are there and seed

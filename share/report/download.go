@@ -38,16 +38,15 @@ type GetOptions = struct {
 	RateMax      int64
 	NoActivity   bool
 	Batch        Batch
-	Sync         bool
 	Progress     func(Progress)
 	Resolved     func(names.Name, content.ID)
-	Saving       func(path string) // It is for p2pshare itself, and may change.
+	Saving       func(path string)
 	Note         func(string)
-	NoteMessage  func(Message) // It is for p2pshare itself, and may change.
+	NoteMessage  func(Message)
 	Tried        func(Tried)
 }
 
-// UnconfirmedText describes Got.Unconfirmed. It is for p2pshare itself, and may change.
+// UnconfirmedText describes Got.Unconfirmed.
 const UnconfirmedText = "no other device confirms this name, so there may be a newer version"
 
 // Got is the result of a download. Its Path is empty if the content was written to GetOptions.Output. If files of a
@@ -145,18 +144,15 @@ type TakeOptions struct {
 	// Force replaces existing files that have other content. Without Force, these files are kept, and the new
 	// file gets a number: "talk (2).mp4".
 	Force bool
-	// Sync has no effect any more; see GetOptions.Sync.
-	Sync bool
 	// Output, if set, receives the bytes of the offer's only file. Nothing is saved.
 	Output io.Writer
 	// Progress, if set, receives the progress of the whole offer. It is called from one goroutine at a time.
 	Progress func(Progress)
 	// Note, if set, receives messages for the user, safe for a terminal.
 	Note func(string)
-	// NoteMessage, if set, is called instead of Note. It is for p2pshare itself, and may change.
+	// NoteMessage, if set, is called instead of Note.
 	NoteMessage func(Message)
-	// Saving is like GetOptions.Saving, for each item. It is called from several goroutines. It is for p2pshare itself, and
-	// may change.
+	// Saving is like GetOptions.Saving, for each item. It is called from several goroutines.
 	Saving func(path string)
 	// Taken, if set, is called for each item that was downloaded.
 	Taken func(Got)

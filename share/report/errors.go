@@ -66,7 +66,7 @@ type CorruptError struct {
 
 func (e *CorruptError) Error() string { return e.Sentence().String() }
 
-// Sentence returns the text of e with its values. It is for p2pshare itself, and may change.
+// Sentence returns the text of e with its values.
 func (e *CorruptError) Sentence() Sentence {
 	what := plainWords(e.Reason)
 	if e.Peer != "" {
@@ -190,17 +190,15 @@ func (l *Problems) Add(p Problem) {
 }
 
 // ErrOnlyLocal: a search has found nothing on the local network, and no other is configured. It matches ErrNotFound.
-// It is for p2pshare itself, and may change.
 var ErrOnlyLocal = fmt.Errorf("%w", ErrNotFound)
 
 // ErrPublisherAbsent: the one publisher that a request names can't be reached. It matches ErrUnreachable.
-// It is for p2pshare itself, and may change.
 var ErrPublisherAbsent = fmt.Errorf("%w", ErrUnreachable)
 
 // ErrNotInside: a share was found, and lacks the requested path. It matches ErrNotFound.
 var ErrNotInside = fmt.Errorf("%w", ErrNotFound)
 
-// NotInsideError is ErrNotInside for a directory. It is for p2pshare itself, and may change.
+// NotInsideError is ErrNotInside for a directory.
 type NotInsideError struct{ Path names.Path }
 
 func (e *NotInsideError) Error() string {

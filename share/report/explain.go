@@ -38,9 +38,9 @@ type Tried struct {
 
 // The values of Tried.Source for the steps of a search for a name.
 const (
-	SourceNameKey  = "name key" // It is for p2pshare itself, and may change.
-	SourceDHTPeer  = "DHT peer" // It is for p2pshare itself, and may change.
-	SourceManifest = "manifest" // It is for p2pshare itself, and may change.
+	SourceNameKey  = "name key"
+	SourceDHTPeer  = "DHT peer"
+	SourceManifest = "manifest"
 )
 
 const triedSourcesMax = 512
@@ -166,7 +166,7 @@ func (t *Trail) Gave(stats []SourceStat, corrupt []*CorruptError) {
 	}
 }
 
-// Queried records a request to a peer of a DHT, or its answer. It is for p2pshare itself, and may change.
+// Queried records a request to a peer of a DHT, or its answer.
 func (t *Trail) Queried(q node.DHTQuery) {
 	t.noteStep(SourceDHTPeer, string(q.Distance), func(e *Tried) {
 		e.Peer = q.Server
@@ -176,7 +176,7 @@ func (t *Trail) Queried(q node.DHTQuery) {
 	})
 }
 
-// Signed records a manifest whose signature is valid. It is for p2pshare itself, and may change.
+// Signed records a manifest whose signature is valid.
 func (t *Trail) Signed(manifest node.Envelope) {
 	t.noteStep(SourceManifest, string(manifest.Signature), func(e *Tried) { e.Manifest = string(manifest.Content) })
 }

@@ -107,14 +107,12 @@ func (m Manifest) Allowed(told *Scope) *Scope {
 }
 
 // Excess returns by how many bytes the store is above its quota, with the space that is reserved. With the overhead, it may be
-// 1/128 above it. The result is negative if there is room. It is for p2pshare itself, and may change.
+// 1/128 above it. The result is negative if there is room.
 func (u Usage) Excess() int64 {
 	return u.Used + u.Reserved - u.Quota + max(0, u.Overhead-u.Quota/128)
 }
 
 // SharedSpace is the space of the files that some replicas have, and no other one. Only the deletion of all of them frees it.
-//
-// It is for p2pshare itself, and may change.
 type SharedSpace struct {
 	Replicas []content.ID
 	Bytes    int64

@@ -1,6 +1,6 @@
 package report
 
-// The keys of the messages on which p2pshare itself branches. These names are for p2pshare itself, and may change.
+// The keys of the messages on which p2pshare itself branches.
 const (
 	KeySyncFolderVanished = "sync.folder_vanished"
 	KeySyncDiskMissing    = "sync.disk_missing"

@@ -23,11 +23,11 @@ type Meaning struct {
 	HasLostName bool
 	// Doubt tells the user what was assumed, and is safe for a terminal. It is empty if the text proves its meaning.
 	Doubt string
-	// DoubtParts is Doubt with its values; nil: it has none. It is for p2pshare itself, and may change.
+	// DoubtParts is Doubt with its values; nil: it has none.
 	DoubtParts Sentence
 }
 
-// DescribeDoubt returns Doubt with its values. It is for p2pshare itself, and may change.
+// DescribeDoubt returns Doubt with its values.
 func (m Meaning) DescribeDoubt() Sentence {
 	if m.DoubtParts == nil {
 		return plainWords(m.Doubt)
@@ -49,7 +49,7 @@ var (
 )
 
 // WebAddressError is returned for a web address that has neither a code nor a content ID. It matches ErrIsLink and
-// names.ErrBadWhat. Its text has no part of the address. It is for p2pshare itself, and may change.
+// names.ErrBadWhat. Its text has no part of the address.
 type WebAddressError struct {
 	// Host and Secret are set for a link http://HOST/#SECRET that a device serves to browsers. Host is an IP address, mostly with a port.
 	Host, Secret string
@@ -73,7 +73,7 @@ type UnknownOwnerError struct {
 
 func (e *UnknownOwnerError) Error() string { return e.Sentence().String() }
 
-// Sentence returns the text of e with its values. It is for p2pshare itself, and may change.
+// Sentence returns the text of e with its values.
 func (e *UnknownOwnerError) Sentence() Sentence {
 	s := Sentencef("%q: %q is neither a device ID nor a contact", names.Escape(e.First+"/"+e.Rest), names.Escape(e.First))
 	if errors.Is(e.Search, ErrUnreachable) || errors.Is(e.Search, ErrUnasked) {
@@ -93,5 +93,5 @@ type DoubtError struct {
 func (e *DoubtError) Error() string { return e.Meaning.Doubt }
 func (e *DoubtError) Unwrap() error { return ErrRefused }
 
-// Sentence returns the text of e with its values. It is for p2pshare itself, and may change.
+// Sentence returns the text of e with its values.
 func (e *DoubtError) Sentence() Sentence { return e.Meaning.DescribeDoubt() }

@@ -17,11 +17,10 @@ type Message struct {
 	Text   string // one line, safe for a terminal
 	Key    string // such as "add.hidden"; empty: the message has none
 	Values Values
-	Parts  Sentence // Text with its values; may be nil. It is for p2pshare itself, and may change.
+	Parts  Sentence // Text with its values; may be nil.
 }
 
 // NoteReceiver returns the function that receives the notes for the options NoteMessage and Note, or nil.
-// It is for p2pshare itself, and may change.
 func NoteReceiver(noteMessage func(Message), note func(string)) func(Message) {
 	if noteMessage != nil || note == nil {
 		return noteMessage

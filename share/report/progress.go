@@ -35,7 +35,7 @@ type Meter struct {
 	recent     Window          // recent values of current.Done
 	bySource   sourceTotals    // bytes from each source
 	Notes      func(string)    // receives the lines of Note and NoteOnce; may be nil
-	Messages   func(Message)   // if set, it is called instead of Notes. It is for p2pshare itself, and may change.
+	Messages   func(Message)   // if set, it is called instead of Notes.
 	notesShown map[string]bool // lines already passed to Notes
 
 	// lastActivity is the time when bytes were last added or a phase began. It is not guarded by mu, because
@@ -123,8 +123,6 @@ func (m *Meter) Still() time.Duration {
 }
 
 // CountBytes returns the bytes of the present phase.
-//
-// It is for p2pshare itself, and may change.
 func (m *Meter) CountBytes() (done, total int64) {
 	m.Exclusive(func() { done, total = m.current.Done, m.current.Total })
 	return done, total
@@ -140,8 +138,6 @@ func (m *Meter) Waiting(yes bool) {
 }
 
 // WaitFor starts PhaseWaiting for the device with this name, if the operation is searching, dialling or fetching.
-//
-// It is for p2pshare itself, and may change.
 func (m *Meter) WaitFor(device string) {
 	m.changeAndReport(func() bool {
 		now := m.current.Phase
@@ -247,7 +243,7 @@ func (m *Meter) Note(format string, args ...any) {
 	m.NoteMessage(Sentencef(format, args...).AsMessage())
 }
 
-// NoteMessage is like Note, for a line that may have a key. It is for p2pshare itself, and may change.
+// NoteMessage is like Note, for a line that may have a key.
 func (m *Meter) NoteMessage(note Message) {
 	m.Exclusive(func() {
 		if send := NoteReceiver(m.Messages, m.Notes); send != nil {
@@ -259,7 +255,7 @@ func (m *Meter) NoteMessage(note Message) {
 // NoteOnce passes a line for the user to Notes, unless it was passed before.
 func (m *Meter) NoteOnce(line string) { m.NoteOncef("%s", line) }
 
-// NoteOncef is like NoteOnce, with the arguments of Note. It is for p2pshare itself, and may change.
+// NoteOncef is like NoteOnce, with the arguments of Note.
 func (m *Meter) NoteOncef(format string, args ...any) {
 	note := Sentencef(format, args...).AsMessage()
 	m.Exclusive(func() {

@@ -51,7 +51,6 @@ type Hit struct {
 }
 
 // IsSameEntry reports whether two results are one entry of a directory, which the same text downloads.
-// It is for p2pshare itself, and may change.
 func (h Hit) IsSameEntry(other Hit) bool {
 	if h.Inside == nil || other.Inside == nil {
 		return false
@@ -60,7 +59,6 @@ func (h Hit) IsSameEntry(other Hit) bool {
 }
 
 // HitPlace says where in a shared directory a search has found something. Its texts are untrusted: escape them before showing.
-// It is for p2pshare itself, and may change.
 type HitPlace struct {
 	What     string     `json:"what"`      // text with which a download gets it, such as DEVICE/FOLDER/PATH
 	Device   peer.ID    `json:"device"`    // peer that has the directory
@@ -90,7 +88,7 @@ type Listed struct {
 
 	LinkedSize int64 `json:"linked_size,omitempty"` // the part of the size that repeats files behind symbolic links
 
-	Dates Dates `json:"-"` // It is for p2pshare itself, and may change.
+	Dates Dates `json:"-"`
 }
 
 // Indexed is the entry for a name in the index of a group.
@@ -118,8 +116,7 @@ type Indexed struct {
 	// Only in a list of versions:
 	Copies []peer.ID // members that are online, and have a complete replica
 	Silent []peer.ID // members that did not answer, and may have further versions
-	// Unopened is why this peer can't open a sealed version. Name, ID, Kind and Size then describe what the members see. It is for
-	// p2pshare itself, and may change.
+	// Unopened is why this peer can't open a sealed version. Name, ID, Kind and Size then describe what the members see.
 	Unopened error
 }
 

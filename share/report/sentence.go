@@ -15,10 +15,9 @@ import (
 
 // Sentence is a message whose devices and content IDs are still values. The peer that writes a message does not know who reads
 // it. So String returns the full form, which scripts know, and a terminal makes the brief form, with names and without details.
-// It is for p2pshare itself, and may change.
 type Sentence []SentencePart
 
-// SentencePart is some words of a Sentence, or one value. It is for p2pshare itself, and may change.
+// SentencePart is some words of a Sentence, or one value.
 type SentencePart struct {
 	Text    string     `json:"text"`             // untrusted text: escape it before showing
 	Only    string     `json:"only,omitempty"`   // the one form that has this part: full or brief; left out: both have it
@@ -35,7 +34,7 @@ const (
 var verbPattern = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`%[^a-zA-Z%]*[a-zA-Z%]`) })
 
 // Sentencef is like fmt.Sprintf, but keeps each peer.ID and content.ID as a value, also inside errors and other sentences. Pass an
-// ID that the user must type as a string. It is for p2pshare itself, and may change.
+// ID that the user must type as a string.
 func Sentencef(format string, args ...any) Sentence {
 	return splitFormat(fmt.Sprintf(format, args...), format, args)
 }
@@ -83,10 +82,10 @@ func plainWords(text string) Sentence {
 	return Sentence{{Text: text}}
 }
 
-// Mention returns the value for a device whose full form is Who. It is for p2pshare itself, and may change.
+// Mention returns the value for a device whose full form is Who.
 func (t Trust) Mention(p peer.ID) Sentence { return Sentence{{Text: t.Who(p), Device: p}} }
 
-// MentionMember returns the value for a device whose ID a group stores as text. It is for p2pshare itself, and may change.
+// MentionMember returns the value for a device whose ID a group stores as text.
 func MentionMember(id string) Sentence {
 	p, _ := peer.Decode(id) // an invalid ID stays plain text
 	return Sentence{{Text: names.Escape(id), Device: p}}
@@ -130,11 +129,11 @@ func (s Sentence) IsPlain() bool {
 // AsMessage returns s as a message without a key.
 func (s Sentence) AsMessage() Message { return Message{Text: s.String(), Parts: s} }
 
-// Errorf is like fmt.Errorf, but keeps its arguments for SentenceOf. It is for p2pshare itself, and may change.
+// Errorf is like fmt.Errorf, but keeps its arguments for SentenceOf.
 func Errorf(format string, args ...any) error { return node.Errorf(format, args...) }
 
 // Explainf returns an error that matches kind, such as ErrRefused. Its sentence must be complete without the words of the kind,
-// because only the full form ends with them. It is for p2pshare itself, and may change.
+// because only the full form ends with them.
 func Explainf(kind error, format string, args ...any) error {
 	why := Errorf(format, args...)
 	return &explainedError{Errorf("%w: %w", why, kind), why}
@@ -157,10 +156,10 @@ type briefError struct {
 func (e *briefError) Unwrap() error      { return e.error }
 func (e *briefError) Sentence() Sentence { return SentenceOf(e.error).Briefly(e.brief) }
 
-// WithBrief returns an error that wraps err and has its text, but another brief form. It is for p2pshare itself, and may change.
+// WithBrief returns an error that wraps err and has its text, but another brief form.
 func WithBrief(err error, brief Sentence) error { return &briefError{err, brief} }
 
-// SentenceOf returns node.PlainText of err, with the values of all errors in its chain. It is for p2pshare itself, and may change.
+// SentenceOf returns node.PlainText of err, with the values of all errors in its chain.
 func SentenceOf(err error) Sentence {
 	switch e := err.(type) {
 	case interface{ Sentence() Sentence }:
@@ -192,7 +191,7 @@ func surroundCauses(err error, causes ...error) (s Sentence) {
 	return append(s, plainWords(rest)...)
 }
 
-// DescribeCause is ErrorText, with the values of err unless that text is shortened. It is for p2pshare itself, and may change.
+// DescribeCause is ErrorText, with the values of err unless that text is shortened.
 func DescribeCause(err error) Sentence {
 	s := SentenceOf(err)
 	text := ErrorText(err)
@@ -202,7 +201,7 @@ func DescribeCause(err error) Sentence {
 	return s
 }
 
-// MentionRequest returns a request, escaped. One without a name is a content ID. It is for p2pshare itself, and may change.
+// MentionRequest returns a request, escaped. One without a name is a content ID.
 func MentionRequest(w names.What) Sentence {
 	if w.Name == "" {
 		return Sentencef("%s", w.ID)

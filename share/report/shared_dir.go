@@ -1,8 +1,6 @@
 package report
 
 // SharedDir is a directory that the user shares or has shared, with its patterns.
-//
-// It is for p2pshare itself, and may change.
 type SharedDir struct {
 	Dir      string   // absolute
 	Patterns []string // what stays out, as seen from Dir

@@ -59,9 +59,9 @@ type Synced struct {
 	Lost int64 `json:"lost,omitempty"`
 	// the first 20 of those, as paths in the folder
 	LostPaths []names.Path `json:"lost_paths,omitempty"`
-	// only from a daemon of 0.4.0: number of files whose newest version is missing here because its only source has excluded the file
+	// never set
 	Withheld int64 `json:"withheld,omitempty"`
-	// the first 20 of those, as paths in the folder
+	// never set
 	WithheldPaths []names.Path `json:"withheld_paths,omitempty"`
 	// the last loss of most files that this device has sent to the others without a question; it is listed for a day, until its undo,
 	// the answer dismiss, or a restart
@@ -161,7 +161,7 @@ const (
 	SyncOtherFailure SyncFailure = "other"
 )
 
-// ParseSyncFailure reads the word of another device. It is for p2pshare itself, and may change.
+// ParseSyncFailure reads the word of another device.
 func ParseSyncFailure(word string) SyncFailure {
 	switch f := SyncFailure(word); f {
 	case "", SyncNoSpace, SyncNoPermission:

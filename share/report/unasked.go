@@ -19,11 +19,10 @@ var ErrUnasked = errors.New("not everybody could be asked")
 type UnaskedError struct {
 	Absent node.Absent
 	Peers  []error // one for each peer that was named or found, and did not answer
-	Gaps   []Gap   // It is for p2pshare itself, and may change.
+	Gaps   []Gap
 }
 
 // Gap lists the devices that a search did not cover completely, all for the same reason.
-// It is for p2pshare itself, and may change.
 type Gap struct {
 	Key  string // as in Message
 	Text string // safe for a terminal
@@ -31,7 +30,7 @@ type Gap struct {
 
 func (e *UnaskedError) Error() string { return e.Sentence().String() }
 
-// Sentence returns the text of e with its values. It is for p2pshare itself, and may change.
+// Sentence returns the text of e with its values.
 func (e *UnaskedError) Sentence() Sentence {
 	who := listAbsences(e.Absent)
 	if len(e.Peers) > 0 {
@@ -59,7 +58,7 @@ func joinClauses(clauses []Sentence) (s Sentence) {
 
 func (e *UnaskedError) Is(target error) bool { return target == ErrUnasked || target == ErrNotFound }
 
-// SilentGroupsError names the groups that could not be asked for a name. It is for p2pshare itself, and may change.
+// SilentGroupsError names the groups that could not be asked for a name.
 type SilentGroupsError struct {
 	Groups []string // their local names
 	Err    error
@@ -77,7 +76,7 @@ func NotFound(where string, absent node.Absent, unanswered []error) error {
 	return fmt.Errorf("%s: %w", where, ErrNotFound)
 }
 
-// NotFoundBy is NotFound for a search with this report. It is for p2pshare itself, and may change.
+// NotFoundBy is NotFound for a search with this report.
 func NotFoundBy(n *node.Node, r SearchReport, absent node.Absent, unanswered []error) error {
 	where := Searched(n, r)
 	if err := NotFound(where, absent, unanswered); errors.Is(err, ErrUnasked) {
@@ -176,9 +175,9 @@ func andMore(n int, thing string) string {
 	return ", and " + Count(n, "other "+thing) + " failed"
 }
 
-// IsFailedMeeting reports whether the key of a problem is that of a *node.NoRouteError. It is for p2pshare itself, and may change.
+// IsFailedMeeting reports whether the key of a problem is that of a *node.NoRouteError.
 func IsFailedMeeting(key string) bool { return strings.HasPrefix(key, "network.") }
 
 // ErrSenderSeen is part of the error of a search that has seen the device of a code in the Mainline DHT, and has no
-// connection to it yet. It is for p2pshare itself, and may change.
+// connection to it yet.
 var ErrSenderSeen = errors.New("BitTorrent's network knows the code")

@@ -21,6 +21,4 @@
 //
 // A directory is written by [WriteDir] and read through [Head.Files]. A [Recovery] key opens everything that
 // its owner has sealed. cli/manual/protocols-offers.md describes the format.
-//
-// It is for p2pshare itself, and may change.
 package seal

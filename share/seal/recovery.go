@@ -107,7 +107,7 @@ func (r Recovery) deriveKey(purpose string) []byte {
 // PinPrefix is the beginning of every PinName.
 const PinPrefix = "sealed-"
 
-// IsPinName reports whether a name begins with a PinName. It is for p2pshare itself, and may change.
+// IsPinName reports whether a name begins with a PinName.
 func IsPinName(name string) bool {
 	rest, ok := strings.CutPrefix(name, PinPrefix)
 	return ok && len(rest) >= pinNameLen && strings.Trim(rest[:pinNameLen], "abcdefghijklmnopqrstuvwxyz234567") == ""

@@ -125,7 +125,7 @@ func (w *World) checkGoodNews() {
 func (w *World) findFalseGoodNews() string {
 	folders := map[string]sums{} // of the devices that are up to date
 	for _, m := range w.machines {
-		if !m.IsOn() || m.gone || m.left || m.Earlier {
+		if !m.IsOn() || m.gone || m.left {
 			continue
 		}
 		s := m.ReadStatus()
@@ -176,7 +176,7 @@ func (w *World) checkArchives() {
 // checkSmallFileFits checks that a note arrives on a machine that has no room for a film.
 func (w *World) checkSmallFileFits(m *machine) {
 	i := slices.IndexFunc(w.machines, func(other *machine) bool { return !other.full })
-	if !m.tight || m.Earlier || i < 0 {
+	if !m.tight || i < 0 {
 		return
 	}
 	resume := m.Halt()
@@ -266,7 +266,7 @@ func (w *World) checkOldVersions(m *machine) {
 		delete(m.held, n)
 	}
 	for n := range m.held {
-		if m.Earlier || (w.agreed[n] > 0 && !w.moved[n]) {
+		if w.agreed[n] > 0 && !w.moved[n] {
 			w.complain(n, "was on "+m.Name+", and is neither in its folder nor in its old versions")
 		}
 	}

@@ -80,9 +80,6 @@ func (w *World) forgetDeletions(m *machine) {
 // leaveFolder stops syncing on a machine, whose person goes on working, and later joins again: with the journal in the
 // folder, or without it.
 func (w *World) leaveFolder(m *machine) {
-	if m.Earlier { // it loses the edits that it had not sent
-		m = w.machines[0]
-	}
 	if m.outdated || slices.ContainsFunc(w.machines, func(m *machine) bool { return m.left }) {
 		return // an outdated machine would take the devices with it that it has invited since the backup, which may be all
 	}

@@ -83,7 +83,6 @@ type Setup struct {
 	Name           string
 	Folder, Disk   string // the synced folder, and the disk that contains it
 	Home, HomeDisk string // the same for the data directory
-	Earlier        bool   // it runs an earlier version, which may know no modes, and can't be trusted with ignored files
 }
 
 // Status is the state of a folder, as the API reports it.
@@ -105,8 +104,6 @@ type Request struct {
 	DryRun        bool  `json:"-"`
 	Attached      bool  `json:"-"` // Send returns when the files have arrived
 }
-
-func (m *machine) isEarlier() bool { return m.Earlier }
 
 func (m *machine) path(local string) string { return filepath.Join(m.Folder, local) }
 

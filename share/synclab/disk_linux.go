@@ -116,7 +116,7 @@ func (w *World) forgetDevice(m *machine) {
 func (w *World) emptyFolder(m *machine) {
 	m = w.chooseUnlucky(m)
 	w.endFault(m)
-	if (m.joins && !m.Earlier) || (w.emptied && (!m.IsOn() || len(listTexts(m.path(archive))) < w.Archived || m.ReadStatus().State == share.FollowUpdating)) {
+	if m.joins || (w.emptied && (!m.IsOn() || len(listTexts(m.path(archive))) < w.Archived || m.ReadStatus().State == share.FollowUpdating)) {
 		return // there may be nothing to ask about: a join deletes nothing, and its files may not be back yet
 	}
 	w.emptied = true
@@ -126,7 +126,7 @@ func (w *World) emptyFolder(m *machine) {
 		if m.accepted || w.countAgreedFiles(m) < handful {
 			how = "folders with their old versions" // only that is sure to raise the question
 		}
-		if how == "files" && !m.Earlier {
+		if how == "files" {
 			m.emptyAllFiles()
 		} else {
 			m.deleteAllFiles(how != "folders")

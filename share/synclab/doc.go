@@ -18,6 +18,4 @@
 //	damage_linux.go, apart_linux.go  rotten and shortened files; devices that can't reach each other
 //	wanted_linux.go                  what a person would want back; the check before each step that destroys a file
 //	space_linux.go                   full disks for the tests of other packages
-//
-// It is for p2pshare itself, and may change.
 package synclab

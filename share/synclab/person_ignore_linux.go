@@ -104,9 +104,6 @@ func (w *World) hideSecret(m *machine, project string) {
 	_, err = fmt.Fprintln(f, name)
 	must(m.t, errors.Join(err, f.Close()))
 	w.record(m, "ignores %s in %s", name, rules)
-	if m.Earlier {
-		return
-	}
 	local := path.Join(project, pickOne(w.Rand, []string{".", "src"}), name)
 	m.write(local, "a key")
 	m.secrets[name] = true

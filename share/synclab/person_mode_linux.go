@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"slices"
 )
 
 // This file has what people do with modes, and what they expect of them.
@@ -38,14 +37,6 @@ func findOriginal(local string, it item) original {
 		return original{dir: local}
 	}
 	return original{text: it.text}
-}
-
-// findRights returns nil if people can expect nothing of an original. An earlier version brings a deleted project back with the mode 755.
-func (w *World) findRights(o original) *rights {
-	if path.Dir(o.dir) == projects && slices.ContainsFunc(w.machines, (*machine).isEarlier) {
-		return nil
-	}
-	return w.rights[o]
 }
 
 // rights are the rights for others that people have given to an original, or have taken from it.
@@ -99,9 +90,7 @@ func (w *World) changeMode(m *machine, local string) {
 	if o := findOriginal(local, it); o != (original{}) {
 		w.noteMode(m, o, local)
 		w.rights[o].given |= mode &^ it.mode
-		if !m.Earlier {
-			w.rights[o].taken[m] |= it.mode &^ mode & forOthers
-		}
+		w.rights[o].taken[m] |= it.mode &^ mode & forOthers
 	}
 }
 
@@ -121,11 +110,8 @@ func (w *World) forgetChmodsOfDir(local string) {
 
 // checkIsNoMoreOpen compares an item with its original, and with itself at the last step.
 func (w *World) checkIsNoMoreOpen(m *machine, local string, it item) {
-	if m.Earlier {
-		return
-	}
 	o := findOriginal(local, it)
-	if r := w.findRights(o); r != nil && it.findOpenRights()&^r.findEver() != 0 {
+	if r := w.rights[o]; r != nil && it.findOpenRights()&^r.findEver() != 0 {
 		w.complainOfMode(m, local, it, fmt.Sprintf("people have given others only %03o", r.findEver()))
 	}
 	if was, ok := m.seen[it.inode]; ok && it.findOpenRights()&^was.mode != 0 {
@@ -139,14 +125,14 @@ func (w *World) checkModesHaveSpread(present map[text]int) {
 	first := w.machines[0].look()
 	for _, m := range w.machines {
 		for local, it := range m.look() {
-			if m.Earlier || isSecret(local) {
+			if isSecret(local) {
 				continue
 			}
 			if there := first[local].mode; (it.mode^there)&0o700 != 0 {
 				w.complainOfMode(m, local, it, fmt.Sprintf("%s has %o", w.machines[0].Name, there.Perm()))
 			}
 			o := findOriginal(local, it)
-			if r := w.findRights(o); r != nil && (o.dir != "" || (present[o.text] == 1 && w.agreed[o.text] == 1 && !w.moved[o.text])) {
+			if r := w.rights[o]; r != nil && (o.dir != "" || (present[o.text] == 1 && w.agreed[o.text] == 1 && !w.moved[o.text])) {
 				for by, taken := range r.taken {
 					if it.findOpenRights()&taken&^r.given != 0 {
 						w.complainOfMode(m, local, it, fmt.Sprintf("%s has taken %03o away", by.Name, taken))

@@ -74,7 +74,7 @@ func (w *World) describeMissingOpenFile() string {
 	for _, m := range w.machines {
 		for _, o := range m.open {
 			for _, other := range w.machines {
-				if w.agreed[o.text] == 0 || m.Earlier || other.Earlier || other == w.unlucky {
+				if w.agreed[o.text] == 0 || other == w.unlucky {
 					continue
 				}
 				if !slices.ContainsFunc(slices.Collect(maps.Values(other.seen)), func(it item) bool { return it.text == o.text }) {

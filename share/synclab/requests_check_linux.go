@@ -159,7 +159,7 @@ func (w *requestWorld) noteMoment(m *machine) quietMoment {
 func (w *requestWorld) noteLastingMoment(m *machine) quietMoment {
 	q := w.noteMoment(m)
 	for _, paused := range []bool{true, false} {
-		for _, asker := range w.askers {
+		for _, asker := range w.machines {
 			asker.SetPause(paused)
 		}
 	}
@@ -169,7 +169,7 @@ func (w *requestWorld) noteLastingMoment(m *machine) quietMoment {
 
 // checkGoingBack goes back to an earlier moment, and then undoes that, while devices have only parts of the folder.
 func (w *requestWorld) checkGoingBack(earlier quietMoment) {
-	m := pickOne(w.Rand, w.askers)
+	m := pickOne(w.Rand, w.machines)
 	w.mustRequest(m, "fetch", ".", Request{})
 	w.checkTextsAreInFolders()
 	w.supplyDestroyedTexts(m, earlier)
@@ -177,7 +177,7 @@ func (w *requestWorld) checkGoingBack(earlier quietMoment) {
 	w.startRequest(m, "free", w.pickEntry(m, photosDir), Request{})
 	w.settleRequests()
 	for _, q := range []quietMoment{earlier, latest} {
-		m = pickOne(w.Rand, w.askers)
+		m = pickOne(w.Rand, w.machines)
 		r := w.startRequest(m, "undo", ".", Request{Time: q.at})
 		w.disturbRequest(r)
 		if _, ok := r.awaitResult(); !ok && !strings.Contains(r.err.Error(), "the history has no change") { // nobody may have changed a file yet
@@ -230,7 +230,7 @@ func (w *requestWorld) compareParts(q quietMoment) string {
 // fetchEverywhere fetches all files on all devices, which must then have the folder of a moment.
 func (w *requestWorld) fetchEverywhere(q quietMoment) {
 	w.t.Helper()
-	for _, m := range w.askers {
+	for _, m := range w.machines {
 		w.mustRequest(m, "fetch", ".", Request{})
 	}
 	w.awaitFolder(q)

@@ -3,7 +3,6 @@ package synclab
 import (
 	"fmt"
 	"path"
-	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share"
@@ -18,13 +17,12 @@ import (
 func (w *World) RunRequests() { w.withRequests().run() }
 
 func (w *World) withRequests() *requestWorld {
-	return &requestWorld{World: w, askers: slices.DeleteFunc(slices.Clone(w.machines), (*machine).isEarlier), isDraft: map[text]bool{}}
+	return &requestWorld{World: w, isDraft: map[text]bool{}}
 }
 
 // requestWorld is a World whose people also send requests.
 type requestWorld struct {
 	*World
-	askers  []*machine // their program has the requests
 	running []*syncRequest
 	isDraft map[text]bool
 }
@@ -71,7 +69,7 @@ func (w *requestWorld) takeStep(mayDelete bool) {
 		}
 	}
 	m := pickOne(w.Rand, w.machines)
-	asker := pickOne(w.Rand, w.askers)
+	asker := pickOne(w.Rand, w.machines)
 	area := pickOne(w.Rand, []string{draftsDir, photosDir, photosDir})
 	entry := w.pickEntry(m, area)
 	usual := path.Join(area, pickOne(w.Rand, pathsInArea))
@@ -195,8 +193,8 @@ func (w *requestWorld) mustRequest(m *machine, kind, local string, body Request)
 
 // freeAtOnce lets all devices free the same path, and returns one of the requests.
 func (w *requestWorld) freeAtOnce(local string) (r *syncRequest) {
-	for _, i := range w.Perm(len(w.askers)) {
-		r = w.startRequest(w.askers[i], "free", local, Request{})
+	for _, i := range w.Perm(len(w.machines)) {
+		r = w.startRequest(w.machines[i], "free", local, Request{})
 	}
 	return r
 }

@@ -5,8 +5,6 @@
 // API's token or a session: see ListenTCP, GuardTCP and Sessions.
 //
 // Begin reading at guard.checkRequest. The operations of the API are in package control.
-//
-// It is for p2pshare itself, and may change.
 package access
 
 // Paths of the API for which the guard or the sessions have a rule of their own.

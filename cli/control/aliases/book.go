@@ -3,8 +3,6 @@
 // probe has found a device (probed.go).
 //
 // Any device can choose any alias. So an alias is untrusted text, and proves nothing.
-//
-// It is for p2pshare itself, and may change.
 package aliases
 
 import (

@@ -19,7 +19,7 @@ const (
 	headerMax = 64 << 10 // approximate maximum size of a request's header in bytes
 	// RequestMax is the maximum size of a request's body in bytes. It has room for an offer of 10,000 files with long paths.
 	RequestMax = 16 << 20
-	// BodyMax replaces RequestMax for a login, which any client may try. Earlier releases accept no longer body at all.
+	// BodyMax replaces RequestMax for a login, which any client may try.
 	BodyMax = 1 << 20
 
 	headerTimeout = 10 * time.Second

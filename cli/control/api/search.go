@@ -10,7 +10,7 @@ import (
 )
 
 // timeoutHeader has the seconds after which the client gives up. A search without a result continues until shortly
-// before that time. Earlier versions ignore the header.
+// before that time.
 const timeoutHeader = "P2pshare-Timeout"
 
 // verdictTime is how long before a timeout a search ends, so that the client learns why nothing was found.
@@ -35,14 +35,12 @@ func withSearchTime(ctx context.Context, timeout time.Duration) context.Context 
 	return share.WithSearchDeadline(ctx, time.Now().Add(timeout-min(timeout/3, verdictTime)))
 }
 
-// watchedHeader says that a person waits for the answer in a terminal. Earlier versions ignore it.
+// watchedHeader says that a person waits for the answer in a terminal.
 const watchedHeader = "P2pshare-Watched"
 
 type watchedKey struct{}
 
 // WithWatcher returns a context for a Client whose downloads a person waits for; see share.WithWatcher.
-//
-// It is for p2pshare itself, and may change.
 func WithWatcher(ctx context.Context) context.Context {
 	return context.WithValue(ctx, watchedKey{}, true)
 }
@@ -79,8 +77,7 @@ const KeyClosed = "reach.closed"
 // KeyMostHomes is the key of the obstacle that a code works only if the receiver's router allows a direct connection.
 const KeyMostHomes = "reach.most_homes"
 
-// KeyViaBootstrap is the key of the obstacle that devices on other networks must have joined this peer's bootstrap peer. It is
-// for p2pshare itself, and may change.
+// KeyViaBootstrap is the key of the obstacle that devices on other networks must have joined this peer's bootstrap peer.
 const KeyViaBootstrap = "reach.via_bootstrap"
 
 // SameObstacle reports whether a and b tell the user the same.

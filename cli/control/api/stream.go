@@ -4,8 +4,6 @@
 //
 // Begin reading at Answers and Lists, in stream.go, which most operations use, and at Run, in conn.go, for
 // the client's side. object.go combines lines into one object for clients that request that.
-//
-// It is for p2pshare itself, and may change.
 package api
 
 import (

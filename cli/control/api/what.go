@@ -1,13 +1,11 @@
 package api
 
 import (
-	"context"
 	"errors"
 	"path/filepath"
 	"strings"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -79,19 +77,6 @@ func FindGroupWord(text string) (word, command string, refusal *fault.Error) {
 	}
 	return "", "", nil
 }
-
-// HintForPath is fault.HintForPath.
-func HintForPath(dir, inside string) string { return fault.HintForPath(dir, inside) }
-
-// Expanded is not used any more; see share.Meaning.
-type Expanded struct {
-	What      share.What
-	Publisher peer.ID
-	Doubt     string
-}
-
-// ExpandFunc is not used any more; see share.Library.Interpret.
-type ExpandFunc func(ctx context.Context, what share.What, peers []peer.AddrInfo) (Expanded, error)
 
 // SelectByTime returns the request for the version that a pinned name had at a time. The zero time changes nothing.
 func SelectByTime(what share.What, at time.Time) (share.What, error) {

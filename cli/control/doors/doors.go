@@ -5,8 +5,6 @@
 //
 // Any web page can start the handler of links. So this package only passes texts on, and knows neither the node nor the
 // library. presence.go records whether the user sees a page, and so needs no notification.
-//
-// It is for p2pshare itself, and may change.
 package doors
 
 import (

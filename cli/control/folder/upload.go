@@ -3,8 +3,6 @@
 // sends it.
 //
 // Begin reading at Folder.serveUpload. sentcopies.go removes the copies that no offer needs any more.
-//
-// It is for p2pshare itself, and may change.
 package folder
 
 import (

@@ -40,9 +40,6 @@ func judgeGroup(g *GroupStatus, pins weakPins) (findings []api.Finding) {
 	if len(pins.short) > 0 {
 		add(finding.PinsShort.Because(namePins(pins.short)), nil)
 	}
-	if len(pins.cramped) > 0 {
-		add(finding.PinsCramped.Because(namePins(pins.cramped)), nil)
-	}
 	if len(pins.displaced) > 0 {
 		add(finding.VersionsDisplaced.Because(namePins(pins.displaced)), nil)
 	}
@@ -58,6 +55,9 @@ func judgeGroup(g *GroupStatus, pins weakPins) (findings []api.Finding) {
 	for _, m := range g.Members {
 		if kind, hasProblem := m.judgeDisk(); hasProblem {
 			add(kind, m.diskValues())
+		}
+		if m.isOutdated {
+			add(finding.MemberOutdated, m.diskValues())
 		}
 	}
 	if len(findings) > 1 && findings[0].State == api.OK {
@@ -120,21 +120,9 @@ func (m GroupMember) diskValues() share.Values {
 	return share.Values{"member": share.Escape(string(m.Peer))}
 }
 
-// DiskProblem returns what is wrong with the member's disk, and what the user can do. If nothing is wrong,
-// the results are empty.
-func (m GroupMember) DiskProblem() (problem, remedy, key string) {
-	kind, hasProblem := m.judgeDisk()
-	if !hasProblem {
-		return "", "", ""
-	}
-	f := kind.Report(m.diskValues())
-	return f.Message, f.Remedy, f.Key
-}
-
 // weakPins are some of the pins that lack replicas, and are not getting them.
 type weakPins struct {
 	lost, short []weakPin
-	cramped     []weakPin // these lack only their earlier versions
 	displaced   []weakPin // these have lately lost an earlier version to a newer one
 	damaged     []weakPin // these have an earlier version with only damaged replicas
 	isUnknown   bool      // the leader has not answered
@@ -194,12 +182,11 @@ func (s *Server) findWeakPins(ctx context.Context, g coord.Known, state *GroupSt
 			weak.short = append(weak.short, one)
 		}
 	}
-	weak.cramped = s.confirmReported(ctx, g, state.cramped, coord.Versions.LacksRoom)
 	weak.damaged = s.confirmReported(ctx, g, state.damaged, hasDamagedVersion)
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(state.displaced))) {
 		weak.displaced = append(weak.displaced, weakPin{name: share.Escape(name)})
 	}
-	s.revealSealedNames(ctx, g, weak.lost, weak.short, weak.cramped, weak.displaced, weak.damaged)
+	s.revealSealedNames(ctx, g, weak.lost, weak.short, weak.displaced, weak.damaged)
 	weak.found = time.Now()
 	s.weak.Store(g.ID, weak)
 	return weak

@@ -79,7 +79,7 @@ func TestSecondVoterIsARiskFromTheMomentItJoins(t *testing.T) {
 		c.second.Peer = "bob"
 		answered := map[coord.Peer]coord.Status{"ann": {}}
 		if c.isOnline {
-			answered["bob"] = coord.Status{}
+			answered["bob"] = coord.Status{KeepsVotersOdd: true, PromotesFirst: true}
 		}
 		g := GroupStatus{Leader: "ann"}
 		g.addMembers([]coord.Member{{Peer: "ann", Vote: coord.Voter}, c.second}, answered, "ann", false)
@@ -87,5 +87,18 @@ func TestSecondVoterIsARiskFromTheMomentItJoins(t *testing.T) {
 		if !strings.HasPrefix(f.Remedy, c.remedy) || (f.State == api.OK) != (c.remedy == "") {
 			t.Errorf("the second member %s: %+v, want the remedy %q", name, f, c.remedy)
 		}
+	}
+}
+
+func TestMemberWithoutAnAbilityIsToldToUpdate(t *testing.T) {
+	g := GroupStatus{Leader: "ann"}
+	members := []coord.Member{{Peer: "ann", Vote: coord.Voter}, {Peer: "bob"}, {Peer: "nas"}, {Peer: "off"}}
+	current := coord.Status{KeepsVotersOdd: true, PromotesFirst: true}
+	g.addMembers(members, map[coord.Peer]coord.Status{"ann": current, "bob": current, "nas": {KeepsVotersOdd: true}}, "ann", false)
+
+	all := judgeGroup(&g, weakPins{})
+	findingtest.CheckKey(t, all[0])
+	if len(all) != 1 || !strings.HasPrefix(all[0].Message, "nas needs an update") {
+		t.Errorf("findings %+v, want only that nas needs an update", all)
 	}
 }

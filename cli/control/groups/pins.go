@@ -39,13 +39,13 @@ type PinRequest struct {
 	// answer then always waits for the replicas. Left out: it is not sealed.
 	Sealed *SealRequest `json:"sealed,omitempty"`
 
-	Now   bool `json:"now,omitempty" older:"omit"`   // for DELETE: delete the replicas now, instead of after a day; for an admin, also those of earlier versions
-	Brief bool `json:"brief,omitempty" older:"omit"` // without Wait: leave the replicas and their holders out of the answer, which is then faster
+	Now   bool `json:"now,omitempty"`   // for DELETE: delete the replicas now, instead of after a day; for an admin, also those of earlier versions
+	Brief bool `json:"brief,omitempty"` // without Wait: leave the replicas and their holders out of the answer, which is then faster
 
 	// true: the client can ask its user, so a request that would replace or unpin another device's version fails with the
 	// kind pin_other_device, and one that would replace the version from another path with pin_other_path
-	Ask        bool `json:"ask,omitempty" older:"omit"`
-	AllowEmpty bool `json:"allow_empty,omitempty" older:"omit"` // true: a directory without files may replace one with files
+	Ask        bool `json:"ask,omitempty"`
+	AllowEmpty bool `json:"allow_empty,omitempty"` // true: a directory without files may replace one with files
 
 	// Seconds, at least an hour, after which this peer pins the path again, for as long as the name is pinned. It implies "replace",
 	// and the answer is a stream. Left out: an existing repetition goes on.
@@ -76,7 +76,7 @@ type Pinned struct {
 	// absolute path of the local file or directory that is served by its ID for this pin; left out: a share has this
 	// version already
 	Shared string     `json:"shared,omitempty"`
-	Again  bool       `json:"again,omitempty"` // true: a daemon of release 0.3.0 or earlier has also updated the share of that path
+	Again  bool       `json:"again,omitempty"` // never set
 	Kind   share.Kind `json:"kind,omitempty"`
 	// Absolute path of the shared file or directory if it was edited while the replicas were created. The
 	// replicas have the earlier version.
@@ -299,35 +299,6 @@ func encodePinned(g coord.Known, p coord.Pinned, plain *SealedPin) *Pinned {
 		Verdict: p.Verdict,
 		MayGo:   p.Verdict.Reason == report.ReasonSafe,
 	}
-}
-
-// ReadVerdict returns d.Verdict. A daemon of an earlier version sends none, so it is then judged from the other fields. waited
-// is true if the request has waited for the replicas. ReadVerdict is for the commands of p2pshare itself.
-func (d *Pinned) ReadVerdict(waited bool) report.Verdict {
-	if d.Verdict.Reason != "" {
-		return d.Verdict
-	}
-
-	p := coord.Pinned{
-		Holders:  d.Holders,
-		State:    d.State,
-		Verified: d.Verified,
-		Wanted:   d.Wanted,
-		Remedy:   d.Remedy,
-		Expires:  d.Expires,
-		InPlace:  d.InPlace,
-		OnlyHere: d.OnlyHere,
-		Path:     d.Path,
-		Edited:   d.Edited,
-		LeftOut:  d.LeftOut,
-		Omitted:  d.Omitted,
-	}
-
-	var order *coord.SealedOrder
-	if d.Sealed != nil {
-		order = &coord.SealedOrder{LeftOut: d.Sealed.Count, CannotRestore: d.Sealed.Ungranted != ""}
-	}
-	return coord.JudgeOldAnswer(p, order, d.MayGo, waited)
 }
 
 // kindPinConflict is the kind of the error for a name that already refers to another content.

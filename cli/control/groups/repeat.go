@@ -18,10 +18,10 @@ import (
 
 // This file has the requests about repeated pins, and what screens show of them. repeat_run.go has their runs.
 
-// PathRepeatedPins is for p2pshare itself, and may change.
+// PathRepeatedPins is the route of the pins that this device repeats.
 const PathRepeatedPins = PathPins + "/repeated"
 
-// EveryMin is the shortest span of a repeated pin. It is for p2pshare itself, and may change.
+// EveryMin is the shortest span of a repeated pin.
 const EveryMin = repeating.SpanMin
 
 // Repeating describes a path that this device pins again in each span.
@@ -197,7 +197,7 @@ func (s *Server) listRepeatsByName(g coord.Known) map[string]*Repeating {
 	return byName
 }
 
-// ExamineRepeats returns the findings about repeated pins. It needs no network. It is for p2pshare itself, and may change.
+// ExamineRepeats returns the findings about repeated pins. It needs no network.
 func (s *Server) ExamineRepeats() (findings []api.Finding) {
 	if err := s.repeats.Err(); err != nil && s.cfg.Home != "" {
 		findings = append(findings, finding.RepeatsUnreadable.Because(finding.Cause{Text: fault.OneLine(err.Error())}).Report(nil))
@@ -247,7 +247,7 @@ func (s *Server) explainOverdue(j repeating.Job) string {
 }
 
 // RepeatAlarms returns the paths whose repeated pins the desktop should report, and a channel that is closed when they may have
-// changed. It is for p2pshare itself, and may change.
+// changed.
 func (s *Server) RepeatAlarms() (paths []string, changed <-chan struct{}) {
 	changed = s.repeats.NextChange()
 	for _, j := range s.repeats.Alarms() {

@@ -5,8 +5,6 @@
 // Begin reading at Server.Routes. ops.go changes groups, plan.go asks for the effects of a change,
 // recover.go handles backups and lost majorities, and pins.go handles pin requests. pintarget.go finds
 // what their text means.
-//
-// It is for p2pshare itself, and may change.
 package groups
 
 import (
@@ -24,7 +22,6 @@ import (
 	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
-	"github.com/p2pshare/p2pshare/share/content"
 )
 
 // GroupRequest is the body of POST /groups/OP. The comment of a field names the operations that use it.
@@ -134,14 +131,8 @@ type Config struct {
 	Serves bool
 	// Peers are asked first for files that are to be pinned.
 	Peers []peer.AddrInfo
-	// Expand has no effect any more, because Library interprets the requests.
-	Expand api.ExpandFunc
 	// Aliases has the names of the members. It may be nil.
 	Aliases *aliases.Book
-	// IsLinked has no effect any more, because a link has its own record of its files.
-	IsLinked func(content.ID) bool
-	// OriginsDir has no effect any more, because Coord stores the paths of pins.
-	OriginsDir string
 	// RestoreSealed restores sealed files with their recovery phrase. It is nil if this program can't start a second peer.
 	RestoreSealed RestoreFunc
 }

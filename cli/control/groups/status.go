@@ -53,7 +53,6 @@ type GroupStatus struct {
 
 	isBehind  bool     // see measureOwnLag
 	isPair    bool     // see the function isPair
-	cramped   []string // see coord.Status.Cramped
 	displaced []string // see coord.Status.Displaced
 	damaged   []string // see coord.Status.Damaged
 }
@@ -79,6 +78,8 @@ type GroupMember struct {
 	Alias string `json:"alias,omitempty"` // last known name that the member gave itself; untrusted text: escape it before showing
 
 	WaitingKey string `json:"waiting_key,omitempty"` // key of Waiting, for programs that show their own messages
+
+	isOutdated bool // see coord.Status.IsOutdated
 }
 
 // groupWait is how long the members of a group may take to report their state.
@@ -171,7 +172,6 @@ func (s *Server) pollMembers(ctx context.Context, g coord.Known) *GroupStatus {
 	answered := cl.Poll(polled, members)
 	line.addMembers(members, answered, coord.Peer(s.cfg.Node.ID().String()), stopped)
 	for _, own := range answered {
-		line.cramped = append(line.cramped, own.Cramped...)
 		line.displaced = append(line.displaced, own.Displaced...)
 		line.damaged = append(line.damaged, own.Damaged...)
 	}
@@ -257,12 +257,6 @@ func (line *GroupStatus) addWarning(key, text string) {
 	line.WarningsKeys = append(line.WarningsKeys, key)
 }
 
-// LedElsewhereText describes a group with GroupStatus.LedElsewhere. An election can cause this for a moment.
-const LedElsewhereText = finding.LedElsewhereText
-
-// TwinRemedy tells the user what to do if two machines run with the same identity.
-const TwinRemedy = finding.TwinRemedy
-
 // anyVoterHasLeader reports whether a voter has answered that it has a leader. The caller knows that this peer has no leader. A
 // leader with this peer's ID counts, too, because another machine may run with the same identity.
 func anyVoterHasLeader(members []coord.Member, answered map[coord.Peer]coord.Status) bool {
@@ -281,6 +275,7 @@ func (line *GroupStatus) addMembers(members []coord.Member, answered map[coord.P
 			up = true
 		}
 		x := GroupMember{Peer: m.Peer, Vote: m.Vote, Waiting: coord.Waiting(members, m), Roles: m.Roles, Up: up, Self: m.Peer == self, Stopped: stopped, DiskFull: own.DiskFull, DiskAway: own.DiskAway, DiskBroken: own.DiskBroken, DiskHangs: own.DiskHangs}
+		x.isOutdated = up && !x.Self && own.IsOutdated()
 		if x.Self {
 			line.CanInvite = m.Roles.Has(coord.RoleAdmin)
 			line.CanPin = m.Roles.Has(coord.RoleWriter) || m.Vote == coord.Voter
@@ -323,7 +318,3 @@ func (line *GroupStatus) areAllAdminsOffline(admins int) bool {
 	}
 	return admins == 0
 }
-
-// NewAddresses tells the user what to do if members are running but can't be reached. After a power cut, all
-// of them may have new addresses.
-const NewAddresses = finding.NewAddressesRemedy

@@ -26,7 +26,7 @@ type PinVersions struct {
 	Name     string       `json:"name"`             // name of the pin; for a sealed pin that this peer can open, that of the file or directory
 	Versions []PinVersion `json:"versions"`         // newest first: the current version, and the earlier ones that have a copy
 	Silent   []coord.Peer `json:"silent,omitempty"` // members that did not answer, and may have further versions
-	// members that run a program from before 0.3.0, which keeps no earlier versions
+	// members that need an update of p2pshare, and may delete earlier versions
 	Outdated []coord.Peer `json:"outdated,omitempty"`
 	Stale    bool         `json:"stale,omitempty"` // true: the group has not confirmed which version is the current one
 }

@@ -38,7 +38,7 @@ type ReceiveRequest struct {
 	// combined with Offer, Target, Stream or Force.
 	Detached bool `json:"detached,omitempty"`
 	// with Offer: true: after a failure, send the event "retrying" and try again, until the offer ends
-	Retries bool `json:"retries,omitempty" older:"omit"`
+	Retries bool `json:"retries,omitempty"`
 	AskRequest
 }
 
@@ -259,7 +259,6 @@ func (s *Server) downloadOfferForClient(ctx context.Context, out *api.Stream, re
 	options := share.TakeOptions{
 		Target:      req.Target,
 		Force:       req.Force,
-		Sync:        req.Sync,
 		Progress:    out.Progress,
 		NoteMessage: out.NoteMessage,
 		Taken:       func(g share.Got) { out.Send(api.NewDone(g)) },

@@ -102,8 +102,6 @@ func (s *Server) requestAndReceiveFiles(ctx context.Context, g *errgroup.Group, 
 }
 
 // KeyUploadMissing is the key of the warning, at the end of a request, that a file of a guest has not arrived.
-//
-// It is for p2pshare itself, and may change.
 const KeyUploadMissing = "link.upload_missing"
 
 const (

@@ -6,8 +6,6 @@
 // Begin reading with state.go, which shows the states of a download, and with Server.serveDownloadRequest. restart.go
 // retries downloads, automatically or when a user asks for it. parts.go deletes their partial files. activity.go serves
 // the list of past transfers.
-//
-// It is for p2pshare itself, and may change.
 package jobs
 
 import (
@@ -57,20 +55,20 @@ type GetRequest struct {
 	NoServe  bool     `json:"no_serve,omitempty"` // true: do not share the download with other peers, neither while it runs nor afterwards
 	Detached bool     `json:"detached,omitempty"` // true: answer immediately, and download in the background, even if the peer restarts
 	// for an ID: the name that the user has seen, and under which it is saved; an invalid one is ignored
-	Name string `json:"name,omitempty" older:"omit"`
+	Name string `json:"name,omitempty"`
 	// the downloads that the user has started together with this one; it is repeated in GET /transfers and GET /activity
-	Batch report.Batch `json:"batch,omitzero" older:"omit"`
+	Batch report.Batch `json:"batch,omitzero"`
 	// ignored
-	MayBeCode bool `json:"may_be_code,omitempty" older:"omit"`
+	MayBeCode bool `json:"may_be_code,omitempty"`
 	// true: nobody waits for the download, so it leaves most of a busy line to others
-	Unhurried bool `json:"unhurried,omitempty" older:"omit"`
+	Unhurried bool `json:"unhurried,omitempty"`
 	Sync      bool `json:"sync,omitempty"` // has no effect any more: the answer always comes after the data was written to the disk
 	// true: a temporary peer serves the finished download while a request POST /stay with passes_on is open
-	PassOn bool `json:"pass_on,omitempty" older:"omit"`
+	PassOn bool `json:"pass_on,omitempty"`
 	// with pass_on: the command of the request POST /stay with which that ends
-	Command string `json:"command,omitempty" older:"omit"`
+	Command string `json:"command,omitempty"`
 	// bytes per second that this download may get from peers; 0: only the limit for all downloads applies
-	MaxDown int64 `json:"max_down,omitempty" older:"omit"`
+	MaxDown int64 `json:"max_down,omitempty"`
 
 	AnyMirrors   bool       `json:"any_mirrors,omitempty"`   // true: also download from mirrors that only unknown publishers name
 	AcceptChange bool       `json:"accept_change,omitempty"` // true: download what the name refers to now, even if the user chose different content for it earlier
@@ -330,7 +328,6 @@ func (s *Server) parseGetOptions(req GetRequest) (o share.GetOptions, err error)
 		NoServe:      req.NoServe,
 		InBackground: req.Unhurried,
 		PassOn:       req.PassOn,
-		Sync:         req.Sync,
 		AcceptChange: req.AcceptChange,
 		Pick:         req.Pick,
 		Command:      req.Command,
@@ -479,9 +476,7 @@ type Config struct {
 	// record or resume background downloads, and does not download accepted offers.
 	Serves bool
 	// Peers are asked in every search, after the peers that the request names and before all others.
-	Peers []peer.AddrInfo
-	// Expand and RegroupPath have no effect any more, because Library interprets the requests.
-	Expand      api.ExpandFunc
+	Peers       []peer.AddrInfo
 	RegroupPath func(ctx context.Context, what share.What, inside string, peers []peer.AddrInfo) (share.What, string)
 	// Explain converts the error of a failed download to the error for the user.
 	Explain func(ctx context.Context, what share.What, err error) *fault.Error

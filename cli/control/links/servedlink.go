@@ -26,7 +26,6 @@ import (
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/errno"
 	"github.com/p2pshare/p2pshare/share"
-	"github.com/p2pshare/p2pshare/share/content"
 	"rsc.io/qr"
 )
 
@@ -431,18 +430,6 @@ func (ls *servedLinks) stopByURL(url string) (found bool) {
 		if equalSecrets(l.Url, url) {
 			l.stop()
 			ls.list = slices.Delete(ls.list, i, i+1)
-			return true
-		}
-	}
-	return false
-}
-
-// Serves reports whether a link serves this content now. It ignores the links of offers.
-func (s *Server) Serves(id content.ID) bool {
-	s.served.mu.Lock()
-	defer s.served.mu.Unlock()
-	for _, l := range s.served.list {
-		if l.offer == "" && len(l.items) > 0 && l.items[0].ID == id {
 			return true
 		}
 	}

@@ -1,7 +1,5 @@
 // Package localfiles reads the files of this machine for the web interface. It lists directories and the places where users
 // usually begin, and serves single files. It refuses everything in a data directory, because that has the keys of a peer.
-//
-// It is for p2pshare itself, and may change.
 package localfiles
 
 import (

@@ -1,7 +1,5 @@
 // Package metrics reports the state of a peer to Prometheus and to supervisors. Package control decides who may request it.
 // Begin with NewHandler.
-//
-// It is for p2pshare itself, and may change.
 package metrics
 
 import (

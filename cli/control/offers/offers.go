@@ -3,8 +3,6 @@
 // share keeps the offers and serves them. Package jobs downloads the accepted offers.
 //
 // Begin reading at Server.sendOffer; events.go reports to the sender how far the receivers are.
-//
-// It is for p2pshare itself, and may change.
 package offers
 
 import (

@@ -41,12 +41,12 @@ type SendRequest struct {
 	At string `json:"at,omitempty"`
 	// URL of the web page that opens the offer in any browser; empty: the one in the settings of this peer, if
 	// there is one
-	WebPage string `json:"web_page,omitempty" older:"omit"`
+	WebPage string `json:"web_page,omitempty"`
 	// addresses at which the receiver or the storing peer may be: IP:PORT or multiaddrs
-	Peers []string `json:"peers,omitempty" older:"omit"`
+	Peers []string `json:"peers,omitempty"`
 	// true: a daemon may replace this peer while the offer waits for its first receiver. The event "sent" then has the
 	// field moved. It has no effect over TCP
-	Movable bool `json:"movable,omitempty" older:"omit"`
+	Movable bool `json:"movable,omitempty"`
 	// ID of an offer that has moved: continue it, instead of making a new one. Without that, it ends after a minute
 	Resume     string `json:"resume,omitempty"`
 	ResumeLink string `json:"resume_link,omitempty"` // for Resume: the link that the offer had for browsers on the local network

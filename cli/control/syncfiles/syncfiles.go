@@ -2,8 +2,6 @@
 // keeps. Package control has the routes for the folder itself, and package share does the work.
 //
 // Begin with Routes in this file. conflicts.go compares the versions of a text.
-//
-// It is for p2pshare itself, and may change.
 package syncfiles
 
 import (
@@ -75,7 +73,7 @@ func (*SyncOutcome) Event() string { return "sync_outcome" }
 // SoleFiles is the answer of GET /sync/sole.
 type SoleFiles struct {
 	Files    int64 `json:"files"`              // number of files that no other device that is online has
-	Withheld int64 `json:"withheld,omitempty"` // only from a daemon of 0.4.0: how many of them the device excludes
+	Withheld int64 `json:"withheld,omitempty"` // never set
 }
 
 // ageMax keeps the age of files within the range of a time.Duration.

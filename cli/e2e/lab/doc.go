@@ -21,6 +21,4 @@
 //	time      wait.go has the timeouts, and clock_linux.go makes the clock of one process wrong
 //
 // A helper that only one subject needs belongs in the test files of that subject.
-//
-// It is for p2pshare itself, and may change.
 package lab

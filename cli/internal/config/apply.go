@@ -186,7 +186,7 @@ func applyAtOnce(ctx context.Context, client *control.Client, values map[string]
 		return nil, nil
 	}
 	_, err = client.ChangeSettings(ctx, req)
-	if err != nil && (errors.Is(err, api.ErrNotOffered) || errors.Is(err, fault.ErrGone) || fault.Of(err).Kind == fault.KindSettingLocked) {
+	if err != nil && (errors.Is(err, fault.ErrGone) || fault.Of(err).Kind == fault.KindSettingLocked) {
 		return nil, nil // applyByRestart explains what to do
 	}
 	return applied, err
@@ -256,10 +256,8 @@ func restartPeer(ctx context.Context, con *console.Console, s *Settings, old *co
 			printApplied(con, true, "the daemon has restarted")
 			return nil
 		}
-		if !old.Hello().Started.IsZero() { // an earlier version does not reveal whether it has restarted yet
-			return fault.Errorf(fault.Failed, "the daemon could not start with %s, and keeps its earlier settings", strings.Join(s.NameSources(ignored), ", ")).
-				WithHint("its output says why; correct the setting, and run p2pshare config apply")
-		}
+		return fault.Errorf(fault.Failed, "the daemon could not start with %s, and keeps its earlier settings", strings.Join(s.NameSources(ignored), ", ")).
+			WithHint("its output says why; correct the setting, and run p2pshare config apply")
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -274,7 +272,7 @@ func askRestartedPeer(ctx context.Context, con *console.Console, home string, ol
 		return nil, false
 	}
 	defer client.Close()
-	if now := client.Hello(); now.Service < old.Service || (!old.Started.IsZero() && now.Started.Equal(old.Started)) {
+	if now := client.Hello(); now.Service < old.Service || now.Started.Equal(old.Started) {
 		return nil, false
 	}
 	running, err = client.Config(ctx)

@@ -69,7 +69,6 @@ type Settings struct {
 	Inbox         share.InboxPolicy
 	AcceptLeft    int64 // bytes of sealed offers that others may leave here; 0: none
 	PartialOK     bool
-	Sync          bool
 	Timeout       time.Duration // 0: none
 
 	NoCompression bool

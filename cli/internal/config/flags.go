@@ -49,7 +49,8 @@ func AddPartialOKFlag(cmd *cobra.Command) {
 	cmd.Flags().Bool("partial-ok", false, "exit with 0 instead of 12 if only some files failed")
 }
 
-// AddObsoleteSyncFlag adds the flag --sync, which scripts for earlier releases may use.
+// AddObsoleteSyncFlag adds the flag --sync, which scripts for release 0.7.0 may pass.
 func AddObsoleteSyncFlag(cmd *cobra.Command) {
 	cmd.Flags().Bool("sync", false, "no effect: downloads are always written to the disk")
+	cmd.Flags().MarkHidden("sync")
 }

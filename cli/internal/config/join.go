@@ -163,7 +163,7 @@ func (j *Join) tryThroughDaemon(ctx context.Context, con *console.Console, s *Se
 		return j.Try(ctx, con, s)
 	}
 	defer client.Close()
-	if hello := client.Hello(); hello.Temporary || hello.Started.IsZero() { // an earlier version can't try it
+	if client.Hello().Temporary {
 		return j.Try(ctx, con, s)
 	}
 	tried, err := client.JoinNetwork(ctx, control.JoinRequest{Line: strings.Join(j.Bootstrap, " ") + " " + j.Key.Reveal(), TryOnly: true})

@@ -43,7 +43,7 @@ func (s *Settings) parseValues() error {
 		parseList(s, "peer", new([]peer.AddrInfo), share.ParsePeer),
 		parseSetting(s, "no_lan", &s.NoLAN, parseBool),
 		parseSetting(s, "partial_ok", &s.PartialOK, parseBool),
-		parseSetting(s, "sync", &s.Sync, parseBool),
+		parseSetting(s, "sync", new(bool), parseBool),
 		parseSetting(s, "no_dht", &s.NoDHT, parseBool),
 		parseSetting(s, "no_relay", &s.NoRelay, parseBool),
 		parseSetting(s, "no_browsers", &s.NoBrowsers, parseBool),

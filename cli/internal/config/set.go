@@ -65,7 +65,8 @@ func unsetCommand(con *console.Console) *cobra.Command {
 		Args:    console.ExpectArgs("at least one KEY", 1, -1),
 		RunE:    func(cmd *cobra.Command, args []string) error { return runUnset(con, cmd, args) },
 	}
-	cmd.Flags().Bool("force", false, "has no effect; scripts for release 0.1.0 may pass it")
+	cmd.Flags().Bool("force", false, "has no effect") // scripts for release 0.7.0 may pass it
+	cmd.Flags().MarkHidden("force")
 	return cmd
 }
 

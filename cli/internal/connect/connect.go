@@ -29,8 +29,6 @@ type Session struct {
 	Own *OwnPeer
 	// Settings are those of the command, and those that its peer has inherited.
 	Settings *config.Settings
-	// OutlivesCommand is true if ui continues to serve what the command adds. Only earlier releases do that.
-	OutlivesCommand bool
 
 	ipfsObstacle error // why the peer must not join the IPFS network for this command; see config.Settings.FindIPFSObstacle
 }
@@ -91,9 +89,7 @@ func Run(ctx context.Context, con *console.Console, s *config.Settings, need Nee
 		switch {
 		case !IsDaemonStopped(err) || ctx.Err() != nil || retries == retriesMax:
 			return err
-		case replaced:
-			AwaitReplacementPeer(ctx, con, s.Home)
-		case use.Hello().Service > api.ServiceHome: // print no note about an offline peer, which runs only for one short command
+		case !replaced && use.Hello().Service > api.ServiceHome: // print no note about an offline peer, which runs only for one short command
 			con.PrintNote("the running p2pshare (process %d) stopped; continuing without it", use.Hello().PID)
 		}
 		s = config.Reread(con, s)

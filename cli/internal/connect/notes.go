@@ -35,9 +35,8 @@ func namePublicShares(ctx context.Context, client *control.Client, skip func(con
 		if err != nil {
 			return "", err
 		}
-		isServed := l.Standing.IsServed() || l.Standing == "" // earlier versions do not report it
 		isOwnPublic := l.Scope.To == "" && !l.Download
-		if isServed && isOwnPublic && !skip(l) {
+		if l.Standing.IsServed() && isOwnPublic && !skip(l) {
 			count++
 			if count <= sharesNamed {
 				named = append(named, share.Escape(l.Name))

@@ -94,7 +94,7 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 	p.Aliases = aliases.Open(aliases.Config{Home: s.Home, Node: p.Node, Members: p.listOtherMembers, Log: log})
 	libraryConfig := share.Config{UpMax: s.MaxUp, DownMax: s.MaxDown, NoCompression: s.NoCompression, NoYielding: s.NoYielding,
 		CacheMax: s.CacheMax, KeepOld: s.KeepOld,
-		Inbox: inbox, Sync: s.Sync, Networks: config.ReadNetworkHistory(s.Home), AcceptLeft: acceptLeft,
+		Inbox: inbox, Networks: config.ReadNetworkHistory(s.Home), AcceptLeft: acceptLeft,
 		ProbedAddrs: p.Aliases.ListProbedAddrs, Temporary: !need.stays,
 		NoWatch: !serving, NoActivity: s.NoActivity, Paused: !need.shares, Log: log}
 	openGroups := coord.Connect(&libraryConfig, coord.Config{Scrub: s.Scrub, FetchMax: s.MaxRepair, Capacity: s.Capacity, Log: log}, offline)

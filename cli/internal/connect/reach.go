@@ -2,14 +2,12 @@ package connect
 
 import (
 	"context"
-	"errors"
 	"os"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"github.com/p2pshare/p2pshare/cli/control"
-	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/share"
@@ -41,9 +39,6 @@ func askReachQuestions(ctx context.Context, con *console.Console, use *Session, 
 		return nil
 	}
 	questions, err := use.ReachQuestions(ctx, to, false)
-	if errors.Is(err, api.ErrNotOffered) { // a daemon of an earlier version limits no share to a network
-		return nil
-	}
 	if err != nil || !con.IsInteractive() {
 		NoteReachQuestions(con, questions)
 		return err
@@ -72,12 +67,8 @@ func askReachQuestion(ctx context.Context, con *console.Console, use *Session, q
 
 // AnswerReachQuestion records the user's answer, and prints its effect.
 func AnswerReachQuestion(ctx context.Context, con *console.Console, use *Session, q share.ReachQuestion, agrees bool) error {
-	answered, err := use.AnswerReachQuestion(ctx, q, agrees)
-	if err != nil {
+	if _, err := use.AnswerReachQuestion(ctx, q, agrees); err != nil {
 		return err
-	}
-	for _, t := range answered.TakenOut {
-		con.PrintWarning("%s is now shared without the download %s, and has a new link", share.Escape(t.Dir), share.Escape(t.Download))
 	}
 	result := struct {
 		Event string          `json:"event"`

@@ -27,7 +27,7 @@ func reconcileSettings(ctx context.Context, con *console.Console, use *Session, 
 		return nil
 	}
 	running, err := use.Config(ctx)
-	if err != nil && !errors.Is(err, api.ErrNotOffered) {
+	if err != nil {
 		return nil // the command's own request reports the error
 	}
 	ignored := s.ListIgnoredSettings(running, onlyFlags)
@@ -57,7 +57,7 @@ func checkNetworkKey(ctx context.Context, use *Session, need Need) error {
 		return nil
 	}
 	running, err := use.Config(ctx)
-	if err != nil && !errors.Is(err, api.ErrNotOffered) {
+	if err != nil {
 		return err
 	}
 	return s.CheckNetworkKey(running, hello.PID, hello.Temporary)

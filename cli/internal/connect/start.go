@@ -155,20 +155,3 @@ func awaitOtherCommands(ctx context.Context, con *console.Console, peer *control
 		}
 	}
 }
-
-// replacementMax is how long a command waits for the peer that replaces its own. If none appears in this time, the command
-// starts a peer again.
-const replacementMax = 5 * time.Second
-
-// AwaitReplacementPeer waits a few seconds for the peer that replaces the last one of this command. That is needed because
-// releases up to 0.6.0 take no turn.
-func AwaitReplacementPeer(ctx context.Context, con *console.Console, home string) {
-	ctx, cancel := context.WithTimeout(ctx, replacementMax)
-	defer cancel()
-	for range retry.Attempts(ctx, homeRetry) {
-		if client, err := con.Connect(ctx, home); err == nil {
-			client.Close()
-			return
-		}
-	}
-}

@@ -83,12 +83,6 @@ func stayWithPeer(ctx context.Context, con *console.Console, use *Session, c *St
 	req.IPFS = use.Settings.IPFS && use.ipfsObstacle == nil
 	req.Mainline = req.IPFS && use.Settings.Internet
 	stay, err := openStay(ctx, use, req)
-	if errors.Is(err, api.ErrNotOffered) { // a command of an earlier version runs the peer
-		if err = c.beginOnce(ctx, use); err == nil {
-			con.PrintNote("this lasts until process %d ends; to continue it, run p2pshare daemon", use.Hello().PID)
-		}
-		return err
-	}
 	if err != nil {
 		return err
 	}
@@ -96,7 +90,6 @@ func stayWithPeer(ctx context.Context, con *console.Console, use *Session, c *St
 		stay.close()
 		c.Request.Beside = strings.Join(stay.beside, " ")
 	}()
-	use.OutlivesCommand = stay.first.Resumes
 	if err := c.beginOnce(ctx, use); err != nil {
 		return err
 	}

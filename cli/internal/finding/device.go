@@ -21,9 +21,6 @@ var (
 	Twin = declare(Kind{area: AreaIdentity, subject: "lan", key: "doctor.twin", weight: api.Fail,
 		text:   "another device runs with the same identity: {alias|0:|other:{alias} at }{addr}. Other devices find only one of the two",
 		remedy: TwinRemedy})
-	TwinOfOldDaemon = declare(Kind{area: AreaIdentity, subject: "lan", key: "doctor.twin", weight: api.Fail,
-		text:   "{cause}",
-		remedy: TwinRemedy})
 	ClockBehind = declare(Kind{area: AreaClock, subject: "this device's", key: "doctor.clock_behind", weight: api.Warn,
 		text:   "it shows {now}, and it was {past} before: it is behind by {span} at least",
 		remedy: clockRemedy})

@@ -55,9 +55,6 @@ var (
 	PinsShort = declare(Kind{area: AreaGroup, key: "group.pins_short", weight: api.Warn,
 		text:   "too few copies of {cause}",
 		remedy: "start the members that are offline"})
-	PinsCramped = declare(Kind{area: AreaGroup, key: "group.pins_cramped", weight: api.Warn,
-		text:   "there is no room for an earlier version of {cause}",
-		remedy: "on a member that stores it, free the disk or raise the capacity: p2pshare group set --capacity SIZE"})
 	VersionsDisplaced = declare(Kind{area: AreaGroup, key: "group.versions_displaced", weight: api.Warn,
 		text:   "earlier versions of {cause} were deleted to make room for newer ones",
 		remedy: "to keep more, raise the capacity of the members that store it: p2pshare group set --capacity SIZE"})
@@ -70,6 +67,9 @@ var (
 	PinsUnknown = declare(Kind{area: AreaGroup, key: "group.pins_unknown", weight: api.Warn,
 		text:   "the leader does not answer, so the state of the pins is unknown",
 		remedy: "run this command again in a moment"})
+	MemberOutdated = declare(Kind{area: AreaGroup, key: "group.member_outdated", weight: api.Warn,
+		text:   "{member} needs an update of p2pshare, and may delete versions early",
+		remedy: "update it there, and restart its daemon"})
 	MemberDiskFull = declare(Kind{area: AreaGroup, key: "group.disk_full", weight: api.Warn,
 		text:   "the disk of {member} is full",
 		remedy: "free space there; replication then continues automatically"})

@@ -253,12 +253,12 @@ func printPinned(con *console.Console, d *groups.Pinned, waited bool) {
 	}
 	noteOmitted(con, d)
 
-	printVerdict(con, d, waited)
+	printVerdict(con, d)
 }
 
 // printVerdict prints whether the user can delete the original. Until replicas are proved, it lists their planned holders.
-func printVerdict(con *console.Console, d *groups.Pinned, waited bool) {
-	verdict := d.ReadVerdict(waited)
+func printVerdict(con *console.Console, d *groups.Pinned) {
+	verdict := d.Verdict
 	names := readMemberNames(con)
 
 	if verdict.Message != "" {

@@ -104,7 +104,7 @@ func noteReplacement(con *console.Console, d *groups.Pinned) {
 	}
 	removesReader := d.Sealed != nil && len(d.Sealed.Removed) > 0 // the reader can still open the previous version
 	isDisplaced := slices.ContainsFunc(d.Displaced, func(v report.Displaced) bool { return v.ID == d.Replaced })
-	if !removesReader && !d.Cramped && !isDisplaced {
+	if !removesReader && !isDisplaced {
 		con.PrintNote("while a member has the previous version, to go back: p2pshare pin %s --replace --group %s",
 			fault.QuoteForShell(namePreviousVersion(d)), fault.QuoteForShell(d.Group))
 	}

@@ -104,9 +104,6 @@ func noteWayBack(con *console.Console, d *groups.Unpinned, now bool) {
 		con.PrintNote("the unpinned version goes after a day; to pin it again: p2pshare pin %s --replace --group %s", what, group)
 	}
 
-	if len(d.Keeping) > 0 {
-		con.PrintNote("an older p2pshare on %s keeps it longer; an admin can delete it there: p2pshare unpin %s --group %s", readMemberNames(con).nameMembers(d.Keeping), what, group)
-	}
 	if len(d.Silent) > 0 {
 		con.PrintNote("%s did not answer, and may still have this version: an admin can repeat the command when they are online", human.Plural(len(d.Silent), "member"))
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
-// This file has unpin with several arguments. The command itself checks that all exist, because a daemon of release 0.5.0 can't
+// This file has unpin with several arguments. The command itself checks that all exist, because the API can't
 // try a removal. The daemon still decides what each argument removes.
 
 // unpinTarget is an argument that exists.

@@ -69,7 +69,7 @@ func printVersions(con *console.Console, all groups.PinVersions) {
 		con.PrintNote("%s did not answer, and may have further versions", names.nameMembers(all.Silent))
 	}
 	if len(all.Outdated) > 0 {
-		con.PrintNote("no earlier versions are kept on %s, until p2pshare is upgraded there", names.nameMembers(all.Outdated))
+		con.PrintNote("earlier versions may be deleted on %s, until p2pshare is updated there", names.nameMembers(all.Outdated))
 	}
 	isUnopened := func(v groups.PinVersion) bool { return v.What == "" && !v.Incomplete }
 	if i := slices.IndexFunc(all.Versions, isUnopened); i >= 0 && !con.JSON {
@@ -142,15 +142,9 @@ func noteRetention(con *console.Console, d *groups.Pinned) {
 		}
 	}
 
-	rule := "one version a day for a week, and one a week for a month"
-	if d.KeepsYear {
-		rule = "one version a day for a week, one a week for five weeks, and one a month for a year"
-	}
+	const rule = "one version a day for a week, one a week for five weeks, and one a month for a year"
 	list := "p2pshare pins " + fault.QuoteForShell(nameForUser(d)) + " --group " + fault.QuoteForShell(d.Group)
 	switch {
-	case d.Cramped:
-		con.PrintOnStderr("warning: there is no room for an earlier version of %s on the members that are online, so they keep only this one; raise the capacity of those that store it: p2pshare group set --capacity SIZE",
-			share.Escape(nameForUser(d)))
 	case d.KeepsVersions && d.KeepsFirst:
 		con.PrintNote("members keep the first version, and while new ones have room, %s: %s", rule, list)
 	case d.KeepsVersions:

@@ -3,7 +3,6 @@ package running
 import (
 	"cmp"
 	"context"
-	"errors"
 	"strings"
 	"time"
 
@@ -81,11 +80,7 @@ func selectSendable(paths []string) (good []string, leftOut error) {
 func requestDoor(ctx context.Context, client *control.Client, req doors.DoorRequest) (*doors.DoorOpened, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	door, err := api.Call[*doors.DoorOpened](ctx, client.Client, "POST", doors.PathOpen, req)
-	if errors.Is(err, api.ErrNotOffered) {
-		return nil, fault.Errorf(fault.Refused, "an earlier version of p2pshare is still running").WithHint("end it with p2pshare stop, and try again")
-	}
-	return door, err
+	return api.Call[*doors.DoorOpened](ctx, client.Client, "POST", doors.PathOpen, req)
 }
 
 // alertWithoutTerminal shows the error of a command on the desktop if the user may not see stderr. It returns err.

@@ -13,7 +13,6 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
-	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/cli/internal/service"
 	"github.com/p2pshare/p2pshare/cli/internal/syncing"
@@ -49,7 +48,7 @@ func printStatus(ctx context.Context, con *console.Console, use *connect.Session
 	if !st.Running {
 		st.PID = 0 // the peer ran only for this command
 	}
-	st.Findings = append(listFindings(st), service.ExamineEntries(con.IO.Env, use.Settings.Home)...)
+	st.Findings = append(st.Findings, service.ExamineEntries(con.IO.Env, use.Settings.Home)...)
 	if con.JSON {
 		con.EmitJSON(st)
 		return nil
@@ -121,18 +120,6 @@ func printOwnShares(con *console.Console, st control.Status, hello api.Hello) {
 	default:
 		con.Printf("         not served now; p2pshare daemon serves %d of them\n", servable)
 	}
-}
-
-// listFindings returns the findings of a status, also for a daemon of version 0.1.0, which has only some fields for them.
-func listFindings(st control.Status) []control.Finding {
-	if st.Findings != nil {
-		return st.Findings
-	}
-	findings := slices.Concat(st.BootstrapChanges, st.Damaged)
-	if st.Twin != "" {
-		findings = append(findings, finding.TwinOfOldDaemon.Because(finding.Cause{Text: st.Twin}).Report(nil))
-	}
-	return findings
 }
 
 // listProblems returns the findings that have no line of their own below a folder.

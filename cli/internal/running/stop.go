@@ -94,9 +94,6 @@ func quitAndWait(ctx context.Context, con *console.Console, client *control.Clie
 	case hello.Temporary && fault.Of(err).Key != fault.KeyCommandRuns:
 		return fault.Errorf(fault.Refused, "no daemon is running, but a command is still %s (process %d)", cmp.Or(hello.Activity, "working"), hello.PID).
 			WithHint("press Ctrl-C in the terminal of that command")
-	case errors.Is(err, api.ErrNotOffered):
-		return fault.Errorf(fault.Refused, "the running p2pshare (process %d) has an earlier version, which this command can't stop", hello.PID).
-			WithHint("press Ctrl-C in its terminal, or end that process")
 	default:
 		return err
 	}

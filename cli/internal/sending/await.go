@@ -42,7 +42,6 @@ func runReceiveOffers(con *console.Console, cmd *cobra.Command, f receiveFlags) 
 	if err != nil {
 		return err
 	}
-	req.Sync = s.Sync
 	if f.Background {
 		return console.UsageError(cmd, "--background needs a CODE; a daemon receives what is sent to this device automatically")
 	}

@@ -129,7 +129,6 @@ func ReceiveCode(con *console.Console, cmd *cobra.Command, code string, f Downlo
 	s.SharesNothing = true
 	req.Code = code
 	req.Peers = s.TakePeersForRequest()
-	req.Sync = s.Sync
 	if (f.Background && req.Dir == "") || (f.Background && f.Force) {
 		return console.UsageError(cmd, "--background can't be combined with --force, or with a file as -o")
 	}

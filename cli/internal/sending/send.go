@@ -164,7 +164,6 @@ func runSend(con *console.Console, cmd *cobra.Command, paths []string, f sendFla
 		req.ResumeLink = show.printed.Link
 		show.offered = false
 		show.reach = ""
-		connect.AwaitReplacementPeer(ctx, con, s.Home)
 	}
 }
 

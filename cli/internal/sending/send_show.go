@@ -274,10 +274,7 @@ func openOfferLines(e *offers.Offered, to, howToEnd string, height int, now time
 
 // hiddenLine counts the hidden files of an offer, and names as many entries as fit.
 func hiddenLine(e *offers.Offered) string {
-	line := "hidden    files are sent too: " // a daemon of an earlier release does not count them
-	if e.HiddenFiles > 0 {
-		line = "hidden    also sends " + human.Plural(int(e.HiddenFiles), "file") + ": "
-	}
+	line := "hidden    also sends " + human.Plural(int(e.HiddenFiles), "file") + ": "
 
 	const more = ", …"
 	for i, path := range e.Hidden {

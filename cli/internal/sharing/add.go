@@ -189,9 +189,9 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 			switch {
 			case len(adder.shared) == 0:
 			case len(added) == 1:
-				noteSharesRemain(con, last, adder.last.Name)
+				noteSharesRemain(con, adder.last.Name)
 			default:
-				noteSharesRemain(con, last, "")
+				noteSharesRemain(con, "")
 			}
 		},
 	})

@@ -67,7 +67,7 @@ func (p *pathAdder) printHowToGet(use *connect.Session) {
 		con.PrintInfo("get it  %s", human.GetCommand(e.Flags, "NAME"))
 	}
 	until := fmt.Sprintf("process %d ends", hello.PID)
-	if !hello.Temporary || use.OutlivesCommand {
+	if !hello.Temporary {
 		until = con.OutStyle().Bold("p2pshare rm NAME")
 	} else if p.settings.Stays && !hasFailed {
 		until = "Ctrl-C"

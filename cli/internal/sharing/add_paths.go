@@ -152,9 +152,7 @@ func (p *pathAdder) sendPending(ctx context.Context, use *connect.Session) error
 
 	hasOwnPatterns := func(req control.AddRequest) bool { return !slices.Equal(req.Exclude, p.pending[0].Exclude) }
 	if len(p.pending) > 1 && !slices.ContainsFunc(p.pending, hasOwnPatterns) {
-		if err := p.addTogether(ctx, use); !errors.Is(err, api.ErrNotOffered) {
-			return err
-		} // a daemon of an earlier version can't add several paths at once, so add them one by one
+		return p.addTogether(ctx, use)
 	}
 
 	for len(p.pending) > 0 {

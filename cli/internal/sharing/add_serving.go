@@ -231,7 +231,7 @@ func printShareChange(con *console.Console, e *control.Changed) {
 
 // noteSharesRemain prints what becomes of the shares when a command that has served them ends. name is the share that the
 // command has added, or "" if there are several.
-func noteSharesRemain(con *console.Console, last control.Staying, name share.Name) {
+func noteSharesRemain(con *console.Console, name share.Name) {
 	what := "these files"
 	rm := "NAME"
 	if name != "" {
@@ -240,10 +240,6 @@ func noteSharesRemain(con *console.Console, last control.Staying, name share.Nam
 		if strings.HasPrefix(string(name), "-") {
 			rm = "-- " + rm
 		}
-	}
-	if last.Resumes { // ui or its peer is of an earlier release
-		con.PrintNote("p2pshare ui still shares %s; p2pshare rm %s stops that", what, rm)
-		return
 	}
 	con.PrintNote("this command has stopped sharing; starting the daemon or the web interface shares %s again; to prevent that, run p2pshare rm %s", what, rm)
 }

@@ -222,7 +222,6 @@ func runGet(con *console.Console, cmd *cobra.Command, what string, f getFlags) (
 		req.MaxDown = s.MaxDown
 	}
 	req.Peers = s.TakePeersForRequest()
-	req.Sync = s.Sync
 
 	timeout := s.Timeout
 	if f.Explain && timeout > 0 { // the peer applies the timeout itself, so that it can still report what it has tried

@@ -9,7 +9,6 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
-	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
@@ -82,9 +81,6 @@ downloads are summed up; -v lists each.`,
 
 func listEntries(ctx context.Context, con *console.Console, use *connect.Session, req control.EntriesRequest) error {
 	entries := use.Entries(ctx, req)
-	if !req.At.IsZero() {
-		entries = requireVersion(entries)
-	}
 	columns := []human.Column{{Header: "SIZE", IsNumber: true}, {Header: "PATH"}, {Header: "NOTE", IsProse: true}}
 	return console.PrintListing(con, entries, "the folder is empty", columns, func(l control.Listed) (string, []string) {
 		for _, note := range []string{l.Assumed, l.Version} {
@@ -94,22 +90,6 @@ func listEntries(ctx context.Context, con *console.Console, use *connect.Session
 		}
 		return entryLine(l, con.OutStyle()), entryRow(l)
 	})
-}
-
-// requireVersion fails unless the first entry names its version. An earlier daemon ignores the time, and lists the current one.
-func requireVersion(entries iter.Seq2[control.Listed, error]) iter.Seq2[control.Listed, error] {
-	return func(yield func(control.Listed, error) bool) {
-		hasVersion := false
-		for l, err := range entries {
-			hasVersion = hasVersion || l.Version != ""
-			if err == nil && !hasVersion {
-				err = fault.Errorf(fault.Refused, "the running p2pshare is too old for --at").WithHint("restart it: p2pshare stop, and then p2pshare daemon")
-			}
-			if !yield(l, err) || err != nil {
-				return
-			}
-		}
-	}
 }
 
 func listShares(ctx context.Context, con *console.Console, use *connect.Session, devices human.Devices) error {

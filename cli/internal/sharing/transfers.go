@@ -3,7 +3,6 @@ package sharing
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -11,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/p2pshare/p2pshare/cli/control"
-	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
@@ -72,8 +70,6 @@ const recentMax = 20
 func printRecentAndRunning(ctx context.Context, con *console.Console, use *connect.Session) error {
 	rows, err := fetchActivity(ctx, con, use, recentMax+1)
 	switch {
-	case errors.Is(err, api.ErrNotOffered):
-		con.PrintNote("the running daemon is older, and keeps no list of past transfers")
 	case connect.IsDaemonStopped(err):
 		return err
 	case err != nil: // the running transfers can still be listed
@@ -101,13 +97,9 @@ func printRecentAndRunning(ctx context.Context, con *console.Console, use *conne
 	return printCrowds(ctx, con, use)
 }
 
-// printCrowds prints nothing for a daemon of an earlier release.
 func printCrowds(ctx context.Context, con *console.Console, use *connect.Session) error {
 	gap := "\n"
 	for c, err := range use.Crowds(ctx) {
-		if errors.Is(err, api.ErrNotOffered) {
-			return nil
-		}
 		if err != nil {
 			return err
 		}

@@ -129,15 +129,11 @@ func confirmLeaving(ctx context.Context, con *console.Console, use *connect.Sess
 	if errors.Is(err, fault.ErrGone) {
 		return err
 	}
-	if sole.Files == 0 { // an earlier daemon frees no files, and the request itself reports other errors
+	if sole.Files == 0 { // the request itself reports an error
 		return nil
 	}
 	warning := fmt.Sprintf("%s may be only on %s, because other devices have only a part of the folder", human.Plural(int(sole.Files), "file"), share.Escape(cmp.Or(device, "this device")))
 	const remedy = "first run p2pshare sync --fetch with the path of the folder on a device that stays"
-	if sole.Withheld == sole.Files && !con.IsInteractive() { // a daemon of 0.4.0 counts excluded files, and scripts need no flag for that
-		con.PrintWarning("%s", warning)
-		return nil
-	}
 	if !con.IsInteractive() {
 		return fault.Errorf(fault.Refused, "%s", warning).WithHint("%s, or add --yes", remedy)
 	}

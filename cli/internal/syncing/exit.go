@@ -3,14 +3,12 @@ package syncing
 import (
 	"cmp"
 	"context"
-	"errors"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control"
-	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
@@ -39,9 +37,6 @@ func (o *singleSync) run(ctx context.Context, use *connect.Session) error {
 	default:
 		err = o.settleNamed(ctx, use, folders)
 	}
-	if errors.Is(err, api.ErrNotOffered) {
-		return fault.Errorf(fault.Failed, "the running daemon is older and does not support --exit").WithHint("%s", fault.Of(err).Hint)
-	}
 	return cmp.Or(err, connect.ErrNothingToStayFor)
 }
 
@@ -56,7 +51,7 @@ func (o *singleSync) settleAll(ctx context.Context, use *connect.Session, folder
 		err := o.settleFolder(ctx, use, d.Dir)
 		switch {
 		case err == nil:
-		case ctx.Err() != nil, connect.IsDaemonStopped(err), errors.Is(err, api.ErrNotOffered):
+		case ctx.Err() != nil, connect.IsDaemonStopped(err):
 			return err
 		default:
 			first = cmp.Or(first, fault.Of(err))

@@ -21,7 +21,7 @@ func isVersionName(text string) bool {
 	return is
 }
 
-// listVersions returns none for a directory, and if the daemon is of an earlier release.
+// listVersions returns none for a directory.
 func (a *action) listVersions(ctx context.Context) (versions []share.FileVersion) {
 	if a.con.JSON || console.IsDir(a.path) {
 		return nil

@@ -22,13 +22,13 @@ type View struct {
 	Up      map[pinset.Peer]bool
 	Ready   map[pinset.Peer]bool // learners with an up-to-date log
 	Behind  map[pinset.Peer]bool // online members for which IsBehind is true
-	Earlier map[pinset.Peer]bool // online members without report.Status.KeepsVotersOdd
 	Leader  pinset.Peer
 	Admins  int
 	Pins    int
 
 	KeepsOneVoter bool // see pinset.State.KeepsOneVoter
-	PromotesLate  bool // the leader lacks report.Status.PromotesFirst
+
+	Outdated map[pinset.Peer]bool // online members for which report.Status.IsOutdated is true
 }
 
 // draftPlan is a plan that PlanFor is still filling in.
@@ -141,36 +141,33 @@ func (plan *draftPlan) planVoters(rest View, lost report.Member, isRevoked bool)
 	if lost.Vote == pinset.Voter {
 		plan.planSuccessors(rest)
 		plan.NewLeader = lost.Peer == rest.Leader && plan.After.Voters > 0
+		if rest.mayGetOutdatedLeader() {
+			plan.markUnsafe("a voter needs an update of p2pshare first, because it may not pass the votes on as planned")
+		}
 	}
 
 	spare, found := rest.findSpareVoter()
-	switch {
-	case !found:
-	case rest.mayGetEarlierLeader(plan.NewLeader):
-		plan.addWarning("a leader with an earlier release of p2pshare leaves the number of voters even: update the voters first")
-	default:
-		plan.After = countVotersAndOnline(rest.without(spare.Peer).Members, rest.Up)
-		plan.NewLeader = plan.NewLeader || spare.Peer == rest.Leader
-		until := " until one more voter is invited"
-		if isRevoked && plan.After.Voters == 1 {
-			until = ""
-		}
-		plan.addWarning("%s gives up its vote%s, so that the number of voters is odd", sharereport.MentionMember(string(spare.Peer)), until)
+	if !found {
+		return
 	}
+
+	plan.After = countVotersAndOnline(rest.without(spare.Peer).Members, rest.Up)
+	plan.NewLeader = plan.NewLeader || spare.Peer == rest.Leader
+	until := " until one more voter is invited"
+	if isRevoked && plan.After.Voters == 1 {
+		until = ""
+	}
+	plan.addWarning("%s gives up its vote%s, so that the number of voters is odd", sharereport.MentionMember(string(spare.Peer)), until)
 }
 
 func (plan *draftPlan) planSuccessors(rest View) {
-	remaining := plan.After
 	successors := rest.chooseSuccessors()
 	plan.After = rest.countWith(successors)
 
 	switch {
 	case plan.After.Up < plan.After.Majority():
 		plan.markUnsafe("%s", describeLostMajority(plan.After))
-	case rest.PromotesLate && remaining.Voters > 0 && remaining.Up < remaining.Majority():
-		plan.After = remaining
-		plan.markUnsafe("%s: a leader with an earlier release of p2pshare can't give the vote to another member first", describeLostMajority(remaining))
-	case rest.KeepsOneVoter && !rest.PromotesLate && len(successors) > 0:
+	case rest.KeepsOneVoter && len(successors) > 0:
 		plan.addWarning("%s gets the only vote", sharereport.MentionMember(string(successors[0])))
 	}
 }
@@ -182,12 +179,10 @@ func describeLostMajority(q report.Quorum) string {
 	return fmt.Sprintf("%d of %d voters would be up, and it takes %d to decide", q.Up, q.Voters, q.Majority())
 }
 
-// mayGetEarlierLeader reports whether the member that leads after a change may run a release that takes no spare vote.
-func (v View) mayGetEarlierLeader(isElected bool) bool {
-	if !isElected {
-		return v.Earlier[v.Leader]
-	}
-	return slices.ContainsFunc(v.Members, func(m report.Member) bool { return m.Vote == pinset.Voter && v.Earlier[m.Peer] })
+// mayGetOutdatedLeader reports whether the present leader or a remaining voter needs an update.
+func (v View) mayGetOutdatedLeader() bool {
+	isOutdatedVoter := func(m report.Member) bool { return m.Vote == pinset.Voter && v.Outdated[m.Peer] }
+	return v.Outdated[v.Leader] || slices.ContainsFunc(v.Members, isOutdatedVoter)
 }
 
 // SuccessorText describes a member that is invited to a group that keeps one voter.

@@ -134,12 +134,14 @@ func TestWaitingExplainsMissingVote(t *testing.T) {
 	}
 }
 
-func TestPlanKnowsThatAnEarlierLeaderPromotesTooLate(t *testing.T) {
-	v := View{Leader: "a", Admins: 2, Ready: map[pinset.Peer]bool{"d": true}, PromotesLate: true}
-	v.Members, v.Up = membersOf("VvVW")
+func TestPlanIsUnsafeIfAnOutdatedMemberMayLead(t *testing.T) {
+	for outdated, isUnsafe := range map[pinset.Peer]bool{"a": true, "b": true, "c": false, "d": false} {
+		v := View{Leader: "a", Admins: 2, Ready: map[pinset.Peer]bool{"d": true}, Outdated: map[pinset.Peer]bool{outdated: true}}
+		v.Members, v.Up = membersOf("VVVW")
 
-	p := PlanFor(v, Proposal{Peer: "c"})
-	if p.After != (report.Quorum{Voters: 2, Up: 1}) || !strings.Contains(p.Unsafe, "earlier release") {
-		t.Errorf("after %+v, unsafe %q; want 1 of 2 voters, because of the leader's release", p.After, p.Unsafe)
+		p := PlanFor(v, Proposal{Peer: "c"})
+		if strings.Contains(p.Unsafe, "needs an update") != isUnsafe {
+			t.Errorf("removing c while %s is outdated: unsafe %q, want an update to be needed: %t", outdated, p.Unsafe, isUnsafe)
+		}
 	}
 }

@@ -16,11 +16,11 @@ func TestPlanNamesTheSpareVoter(t *testing.T) {
 		return all
 	}
 	for _, c := range []struct {
-		name                    string
-		members                 string // a leads, and the last one is removed
-		admins, behind, earlier string
-		voters                  int
-		warning                 string
+		name           string
+		members        string // a leads, and the last one is removed
+		admins, behind string
+		voters         int
+		warning        string
 	}{
 		{name: "three", members: "VVV", admins: "a", voters: 1, warning: "b gives up"},
 		{name: "the leader is no admin", members: "VVV", admins: "b", voters: 1, warning: "a gives up"},
@@ -32,10 +32,8 @@ func TestPlanNamesTheSpareVoter(t *testing.T) {
 		{name: "one of five is behind", members: "VVVVV", admins: "a", behind: "b", voters: 3, warning: "b gives up"},
 		{name: "the admin of five is offline", members: "VvVVV", admins: "b", voters: 3, warning: "d gives up"},
 		{name: "a learner catches up", members: "VVwV", admins: "a", voters: 2},
-		{name: "an earlier leader", members: "VVV", admins: "a", earlier: "a", voters: 2, warning: "earlier release"},
-		{name: "an earlier follower", members: "VVV", admins: "a", earlier: "bc", voters: 1, warning: "b gives up"},
 	} {
-		v := View{Leader: "a", Admins: len(c.admins), Behind: set(c.behind), Earlier: set(c.earlier)}
+		v := View{Leader: "a", Admins: len(c.admins), Behind: set(c.behind)}
 		v.Members, v.Up = membersOf(c.members)
 		for i, m := range v.Members {
 			if set(c.admins)[m.Peer] {
@@ -47,14 +45,5 @@ func TestPlanNamesTheSpareVoter(t *testing.T) {
 		if p.After.Voters != c.voters || !strings.Contains(strings.Join(p.Warnings, "\n"), c.warning) {
 			t.Errorf("%s: %d voters, warnings %q; want %d, %q", c.name, p.After.Voters, p.Warnings, c.voters, c.warning)
 		}
-	}
-}
-
-func TestPlanPromisesNothingIfAnEarlierReleaseMayBeElected(t *testing.T) {
-	v := View{Leader: "c", Admins: 1, Earlier: map[pinset.Peer]bool{"b": true}}
-	v.Members, v.Up = membersOf("VVV")
-	v.Members[0].Roles |= pinset.RoleAdmin
-	if p := PlanFor(v, Proposal{Peer: "c"}); p.After.Voters != 2 {
-		t.Errorf("the plan has %d voters, want 2", p.After.Voters)
 	}
 }

@@ -70,7 +70,7 @@ func pinNewVersion(ctx context.Context, cl Client, o PinOptions, previous conten
 		}
 		if len(pins) > 0 {
 			o.Replicas = cmp.Or(o.Replicas, pins[0].Replicas)
-			o.Source = cl.PlaceBeside(ctx, o, pins[0])
+			o.Source = cl.PlaceBeside(o, pins[0])
 		}
 	}
 	return cl.Pin(ctx, o)

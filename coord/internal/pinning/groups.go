@@ -55,7 +55,7 @@ type Client interface {
 	Prove(context.Context, report.Pin) (report.Proved, error)
 	Versions(context.Context, share.Name) (report.Versions, error)
 	GlanceAtVersions(context.Context, share.Name) (report.Versions, error)
-	PlaceBeside(ctx context.Context, o PinOptions, previous report.Pin) *report.Source
+	PlaceBeside(o PinOptions, previous report.Pin) *report.Source
 	Discard(ctx context.Context, ids []content.ID, index uint64) (silent []report.Peer, err error)
 	// DiscardVersion is like Discard, for the versions of one name.
 	DiscardVersion(context.Context, VersionDiscard) (silent []report.Peer, err error)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
-	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
 // This file collects the facts from which JudgeOriginal judges whether the user can delete the original of a pin.
@@ -37,25 +36,6 @@ func (job *Job) recordVerdict(ctx context.Context) {
 	job.OnlyHere = f.IsOnlyHere()
 }
 
-// JudgeOldAnswer returns the verdict for the answer of a daemon that sends none. mayGo is that daemon's own opinion, and waited
-// is true if the request has waited for the replicas.
-func JudgeOldAnswer(p report.Pinned, sealed *SealedOrder, mayGo, waited bool) report.Verdict {
-	job := Job{Pinned: p, order: Order{Sealed: sealed}, remedy: sharereport.Sentencef("%s", p.Remedy)}
-	hasProofs := mayGo || job.InPlace || job.OnlyHere
-	if hasProofs || waited || job.Verified >= max(1, job.Wanted) {
-		job.checks.proved = &report.Proved{Copies: job.Verified, Elsewhere: job.Verified}
-	}
-	if job.InPlace {
-		job.checks.proved.InPlace = 1
-	}
-	if job.OnlyHere {
-		job.checks.proved.Elsewhere = 0
-	}
-	f := job.listFacts()
-	f.HasOtherReason = !mayGo
-	return JudgeOriginal(f)
-}
-
 func (job *Job) listFacts() Facts {
 	f := Facts{
 		Path:         job.Path,
@@ -72,7 +52,7 @@ func (job *Job) listFacts() Facts {
 		LacksFiles:   len(job.Omitted) > 0 || job.LeftOut > 0,
 	}
 	if job.Edited != "" {
-		f.Path = job.Edited // the earliest daemons send no other path
+		f.Path = job.Edited
 	}
 	if job.order.Sealed != nil {
 		f.IsSealed = true

@@ -35,9 +35,9 @@ func (job *Job) readRetention(ctx context.Context) {
 	awake := slices.DeleteFunc(slices.Concat(job.Holders, job.checks.copies), func(member report.Peer) bool {
 		return slices.Contains(versions.Silent, member)
 	})
-	job.KeepsYear = areAllAmong(awake, versions.Copying)
-	job.KeepsFirst = areAllAmong(awake, versions.Keeping) && !versions.IsFirstDeleted
-	job.Cramped = versions.LacksRoom()
+	isOutdated := func(member report.Peer) bool { return slices.Contains(versions.Outdated, member) }
+	job.KeepsYear = len(awake) > 0 && !slices.ContainsFunc(awake, isOutdated)
+	job.KeepsFirst = job.KeepsYear && !versions.IsFirstDeleted
 	job.Evicted = ListEvicted(job.before, versions)
 }
 
@@ -102,11 +102,6 @@ func (job *Job) awaitRoomMade(ctx context.Context) (report.Versions, error) {
 	}
 }
 
-func areAllAmong(members, others []report.Peer) bool {
-	isMissing := func(member report.Peer) bool { return !slices.Contains(others, member) }
-	return len(members) > 0 && !slices.ContainsFunc(members, isMissing)
-}
-
 // Permanence says whether a version stays when its name gets later ones.
 type Permanence int
 
@@ -114,7 +109,7 @@ const (
 	StaysAsFirst    Permanence = iota
 	IsLater                    // the name has had an earlier version
 	Unconfirmed                // a member does not answer, which may have an earlier version or the only other copy
-	HasOnlyOldPeers            // the other devices with a copy run a release that keeps no first version
+	HasOnlyOldPeers            // the other devices with a copy need an update of p2pshare
 )
 
 // findPermanence asks the members whether they keep the version of the job as the first one of its name.

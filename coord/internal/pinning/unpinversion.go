@@ -69,11 +69,6 @@ func (pn *Pinner) UnpinCurrentVersion(ctx context.Context, cl Client, name share
 
 	done.Later = !goesAtOnce
 	done.Silent, err = cl.DiscardVersion(ctx, VersionDiscard{name, []content.ID{current.ID}, index, done.Later})
-	for _, member := range current.Copies {
-		if done.Later && !slices.Contains(versions.Keeping, member) {
-			done.Keeping = append(done.Keeping, member)
-		}
-	}
 	return done, err
 }
 

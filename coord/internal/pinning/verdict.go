@@ -25,11 +25,10 @@ type Facts struct {
 	Remedy           sharereport.Sentence // what the user can do about missing replicas; may be empty
 	Expires          time.Time            // zero: never
 
-	WasEdited      bool // the original has changed since it was pinned
-	IsUncompared   bool // the original could not be read again, so it may have changed or have further files
-	LacksFiles     bool // the original has files that are in no replica
-	CannotRestore  bool // the recovery phrase may not read the group
-	HasOtherReason bool // a daemon of an earlier version has said no, for a reason that it does not report
+	WasEdited     bool // the original has changed since it was pinned
+	IsUncompared  bool // the original could not be read again, so it may have changed or have further files
+	LacksFiles    bool // the original has files that are in no replica
+	CannotRestore bool // the recovery phrase may not read the group
 }
 
 // JudgeOriginal decides whether the user can delete the original of a pin.
@@ -91,8 +90,6 @@ func (f Facts) findReason() report.Reason {
 		return report.ReasonTooFew
 	case f.Replaces || f.Permanence != StaysAsFirst:
 		return report.ReasonReplaceable
-	case f.HasOtherReason:
-		return report.ReasonUnexplained
 	}
 	return report.ReasonSafe
 }
@@ -137,7 +134,7 @@ func (f Facts) explain(r report.Reason) (meaning, advice string) {
 		}
 		return " are verified: keep your file, unless so few are enough for you", ""
 	}
-	return ", but the daemon has not confirmed that they can replace your file: keep it", ""
+	return ": keep your file", ""
 }
 
 func (p Permanence) explain() (advice string) {

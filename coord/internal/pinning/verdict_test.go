@@ -50,7 +50,6 @@ func TestJudgeOriginal(t *testing.T) {
 			"unless so few are enough for you / fewer copies than wanted: invite"},
 		{"replaces", func(f *Facts) { f.Replaces = true }, report.ReasonReplaceable, "they match /taxes"},
 		{"replaces, too few members", func(f *Facts) { f.Replaces, f.HasSettled = true, true }, report.ReasonTooFew, "keep your file"},
-		{"an older daemon says no", func(f *Facts) { f.HasOtherReason = true }, report.ReasonUnexplained, "keep it"},
 
 		{"copying", beginCopying, report.ReasonCopying, "pin --wait waits for it"},
 		{"copied, but not asked", func(f *Facts) { f.Proved = nil }, report.ReasonCopying, "pin --wait waits for it"},
@@ -67,6 +66,16 @@ func TestJudgeOriginal(t *testing.T) {
 		}
 		if v.Reason != report.ReasonSafe && strings.Contains(text, "can delete") {
 			t.Errorf("%s: the reason is %s, and the text is %q", x.name, v.Reason, text)
+		}
+	}
+}
+
+// Without --sealed, the members would get a copy that they can read.
+func TestAdviceForAnEditedSealedFile(t *testing.T) {
+	for _, isSealed := range []bool{false, true} {
+		v := JudgeOriginal(Facts{Path: "/home/ann/taxes", WasEdited: true, IsSealed: isSealed, Proved: &report.Proved{}})
+		if advice := strings.Join(v.Advice, "\n"); strings.Contains(advice, "--sealed") != isSealed {
+			t.Errorf("sealed: %t, and the advice is %s", isSealed, advice)
 		}
 	}
 }

@@ -18,7 +18,7 @@ const mendWait = 20 * time.Second
 // roomWait is how long members may take to make room by deleting earlier versions.
 const roomWait = 20 * time.Second
 
-// standInWait is how long a member that could stand in may take to begin. One of release 0.6.0 only does so for a holder that is offline.
+// standInWait is how long a member that could stand in may take to begin.
 const standInWait = 45 * time.Second
 
 // attrsWait is how long a member that has a directory may take to get its attributes.

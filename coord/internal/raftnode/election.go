@@ -13,7 +13,7 @@ import (
 
 // The same timeouts apply in all networks. A leader sends the next heartbeat 150 to 300 ms after the answer to the last one,
 // which is a tenth to a fifth of electionTimeout. So the timeouts allow a round trip of 600 ms, or one of 300 ms with a lost
-// packet. They can't be much longer, because members of version 0.1.0 need a heartbeat every 500 ms.
+// packet.
 const (
 	electionTimeout = 1500 * time.Millisecond            // time without a heartbeat before an election
 	leaseTimeout    = electionTimeout - time.Millisecond // time without a quorum before a leader steps down; see checkLeaderNow

@@ -15,7 +15,7 @@ import (
 // a version.
 type Discard struct {
 	// Lookup is the name of which a version goes. If it is empty, Removal is the log index at which names were unpinned, and
-	// their versions go. An earlier release may set neither, and then means all names.
+	// their versions go. A request with neither means all names.
 	Lookup  string
 	Removal uint64
 

@@ -54,7 +54,7 @@ func (r *Replicator) learnOfDeletedFirst(s *survey) {
 
 	isDeleted := false
 	for member, a := range s.answers {
-		if a.KeepsFirst && !a.FirstDeleted && len(s.listEarlierAt(member)) > 0 {
+		if !a.FirstDeleted && len(s.listEarlierAt(member)) > 0 {
 			return
 		}
 		isDeleted = isDeleted || (a.FirstDeleted && s.state.MayStore(member))

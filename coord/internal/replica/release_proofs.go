@@ -107,6 +107,10 @@ func (r *Replicator) requestHolderProofs(ctx context.Context, id content.ID) (pr
 		if p == r.Self && r.Copies.Has(id) {
 			continue
 		}
+		if !r.hasAllAbilities(ctx, p) {
+			return nil
+		}
+
 		err := r.requestReplicaProof(ctx, state, p, id)
 		if errors.Is(err, share.ErrUnproven) {
 			r.Log.Warn("a replica is kept because another member failed to prove its own", "peer", p, "id", id, "err", err)
@@ -117,4 +121,12 @@ func (r *Replicator) requestHolderProofs(ctx context.Context, id content.ID) (pr
 		}
 	}
 	return place.Holders
+}
+
+// hasAllAbilities is false for a member that is offline or needs an update of p2pshare. Its copy justifies no deletion.
+func (r *Replicator) hasAllAbilities(ctx context.Context, member pinset.Peer) bool {
+	ctx, cancel := context.WithTimeout(ctx, challengeWait)
+	defer cancel()
+	a, err := r.Member.Ask(ctx, member, wire.Request{Op: wire.OpStatus, Read: wire.ReadStale})
+	return err == nil && a.Status != nil && !a.Status.IsOutdated()
 }

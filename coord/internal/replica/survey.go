@@ -124,9 +124,9 @@ func (s *survey) listCopies(id content.ID) []pinset.Peer {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.answers)), func(member pinset.Peer) bool { return !s.hasCopy(member, id) })
 }
 
-// hasLastingCopy is false for the first version on a member of an earlier release, which would thin it.
+// hasLastingCopy is false for a member that needs an update, because its copy justifies no deletion.
 func (s *survey) hasLastingCopy(member pinset.Peer, v report.Version) bool {
-	return s.hasCopy(member, v.ID) && (!v.IsFirst || s.answers[member].KeepsFirst)
+	return s.hasCopy(member, v.ID) && !s.answers[member].IsOutdated()
 }
 
 func (s *survey) listLastingCopies(v report.Version) []pinset.Peer {
@@ -141,13 +141,11 @@ func (s *survey) needsHolders(v report.Version) bool {
 			return false // only members that have missed the deletion still have it
 		}
 	}
-	copies := s.listCopies(v.ID)
-	if s.isPinned(v) || slices.ContainsFunc(copies, s.isLeaving) {
+	if s.isPinned(v) || slices.ContainsFunc(s.listCopies(v.ID), s.isLeaving) {
 		return true
 	}
-	lasting := slices.DeleteFunc(copies, func(member pinset.Peer) bool {
-		isPlanned := slices.Contains(s.place.Holders, member) || slices.Contains(s.place.Reserve, member)
-		return !isPlanned || !s.answers[member].CopiesVersions || !s.hasLastingCopy(member, v)
+	lasting := slices.DeleteFunc(s.listLastingCopies(v), func(member pinset.Peer) bool {
+		return !slices.Contains(s.place.Holders, member) && !slices.Contains(s.place.Reserve, member)
 	})
 	return len(lasting) < s.place.Wanted
 }
@@ -180,8 +178,7 @@ func (s *survey) isLeaving(member pinset.Peer) bool {
 }
 
 // listWanted returns the earlier versions that each holder of the name should have: the first one, and then the newest
-// first. These are the ones that a member with all versions would keep, and all of a member that is leaving. With an earlier release,
-// its days may begin at another hour.
+// first. These are the ones that a member with all versions would keep, and all of a member that is leaving.
 func (s *survey) listWanted(isFirstDeleted bool, regret time.Duration, now time.Time) (wanted []report.Version) {
 	versions := map[pinset.Binding]report.Version{}
 	for member, a := range s.answers {

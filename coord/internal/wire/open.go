@@ -73,7 +73,7 @@ type Admission struct {
 	Joins bool `json:"-"` // the other peer has only an invitation, and counts towards JoinersMax
 }
 
-// LeaderContact reports whether a member has contact with a leader. Older versions do not send it.
+// LeaderContact reports whether a member has contact with a leader.
 type LeaderContact string
 
 // The values of LeaderContact. New ones are added at the end.

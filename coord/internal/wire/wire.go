@@ -148,11 +148,11 @@ type Request struct {
 	NoStore   bool              `json:"no_store,omitempty"`
 
 	Committed uint64 `json:"committed,omitempty"` // rejoin
-	// KeepMajority is for "leave", "remove" and "unvote": refuse if too few voters would be online. Members up to 0.5.0 ignore it.
+	// KeepMajority is for "leave", "remove" and "unvote": refuse if too few voters would be online.
 	KeepMajority bool `json:"keep_majority,omitempty"`
 
 	IDs     []content.ID `json:"ids,omitempty"`     // for "pins": return only these pins; for "holding" and "discard": the content
-	Later   []content.ID `json:"later,omitempty"`   // for "discard" with a name: versions that go after a day; members up to 0.4.0 ignore it
+	Later   []content.ID `json:"later,omitempty"`   // for "discard" with a name: versions that go after a day
 	Explain bool         `json:"explain,omitempty"` // for "pins": include Pin.Reserve
 	Weakest bool         `json:"weakest,omitempty"` // for "pins": return those with the fewest replicas
 	Offers  bool         `json:"offers,omitempty"`  // for "holding" with a name: the sender has earlier versions that the member should copy
@@ -239,34 +239,34 @@ type Answer struct {
 	Status  *report.Status   `json:"status,omitempty"`
 	Holding []report.Holding `json:"holding,omitempty"` // in the order of the request's IDs
 
-	// For "holding" with a name: the versions of which the member has a complete replica. Members before 0.3.0 set neither.
-	Versions      []report.Version `json:"versions,omitempty"`
-	KeepsVersions bool             `json:"keeps_versions,omitempty"`
-	// Members up to 0.3.0 set none of these.
-	CopiesVersions bool         `json:"copies_versions,omitempty"` // as a holder, it copies earlier versions, and keeps them for a year
-	Declined       []content.ID `json:"declined,omitempty"`        // versions that it does not copy, usually for lack of room
-	Deleted        []content.ID `json:"deleted,omitempty"`         // those of them that it has deleted on request
-	Cramped        bool         `json:"cramped,omitempty"`         // only from 0.4.0: it has room for the current version, but for no earlier one
-	// Members up to 0.4.0 set none of these.
-	KeepsFirst   bool               `json:"keeps_first,omitempty"`   // it keeps the first version, and deletes none for another name's pin
+	// The next fields are for "holding" with a name.
+	Versions     []report.Version   `json:"versions,omitempty"`      // those of which the member has a complete replica
+	Declined     []content.ID       `json:"declined,omitempty"`      // versions that it does not copy, usually for lack of room
+	Deleted      []content.ID       `json:"deleted,omitempty"`       // those of them that it has deleted on request
 	FirstDeleted bool               `json:"first_deleted,omitempty"` // a person has deleted the first version
 	Displaced    []report.Displaced `json:"displaced,omitempty"`     // versions that make room for the current one
 	MakingRoom   bool               `json:"making_room,omitempty"`   // it is about to choose them
+	// Each member sets KeepsVersions, and one with a store also sets the other two; see IsOutdated.
+	KeepsVersions  bool `json:"keeps_versions,omitempty"`
+	CopiesVersions bool `json:"copies_versions,omitempty"`
+	KeepsFirst     bool `json:"keeps_first,omitempty"`
 	// DamagedVersions are apart from Versions, so that no peer takes them for copies.
 	DamagedVersions []report.Version `json:"damaged_versions,omitempty"`
-	// Before is set if versions were left out. They are in the answer to a request with this value. Members up to 0.5.0 do not set it.
+	// Before is set if versions were left out. They are in the answer to a request with this value.
 	Before uint64 `json:"before,omitempty"`
-	// Unpins has the last unpin of each device after which the name was pinned again. Members up to 0.5.0 do not set it.
+	// Unpins has the last unpin of each device after which the name was pinned again.
 	Unpins []report.Binding `json:"unpins,omitempty"`
 
 	Record *node.Envelope      `json:"record,omitempty"` // for joins: the founding record
 	Epochs []record.KnownEpoch `json:"epochs,omitempty"` // for joins: the records of later epochs
 	// Introduction is a signed record.Introduction: for joins that of the new member, for "status" that of the one who answers.
-	// Members up to 0.5.0 do not set it.
 	Introduction *node.Envelope `json:"introduction,omitempty"`
 
 	More bool `json:"more,omitempty"` // the list continues
 }
+
+// IsOutdated reports whether this answer to "holding" with a name comes from a member that needs an update of p2pshare.
+func (a Answer) IsOutdated() bool { return !a.KeepsVersions || (len(a.Versions) > 0 && !a.KeepsFirst) }
 
 // LineWriter writes lines to a stream from several goroutines. Lines that arrive during a write are sent
 // together by the next write, which saves frames, encryption records and system calls.

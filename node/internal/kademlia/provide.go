@@ -32,7 +32,7 @@ const (
 )
 
 // WithoutNearLookup returns a reach with which only the connected bootstrap peers get a record in the DHT for private addresses. A
-// lookup there would wait for each server that has left. It is for p2pshare itself, and may change.
+// lookup there would wait for each server that has left.
 func (r Reach) WithoutNearLookup() Reach { return r | reachSkipsNearLookup }
 
 // ErrNoAddress is documented in package node.

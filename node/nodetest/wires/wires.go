@@ -4,8 +4,6 @@
 //
 // Begin with [Internet] and [Machine] in this file. tcp.go has the connections, udp.go the datagrams, and outage.go
 // the interruptions.
-//
-// It is for p2pshare itself, and may change.
 package wires
 
 import (

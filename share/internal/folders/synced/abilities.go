@@ -20,7 +20,8 @@ var (
 	errNeedsUpdate = report.WithKey(refusal("this device needs an update of p2pshare for this folder"), "sync.needs_update", nil)
 )
 
-// noteAbilities records the greeting of a member. It returns messages.ErrOutdatedHere if the member needs more than this release can do.
+// noteAbilities records the greeting of a member. It returns messages.ErrOutdatedHere if the member needs more than this
+// release can do, and messages.ErrOutdated if it can do too little. Such a member is asked nothing, so its copies justify no deletion.
 func (x *exchange) noteAbilities(p peer.ID, hello messages.Summary) error {
 	x.store.mu.Lock()
 	defer x.store.mu.Unlock()
@@ -28,7 +29,6 @@ func (x *exchange) noteAbilities(p peer.ID, hello messages.Summary) error {
 		if hello.Reading {
 			d.Seen = time.Now().UTC()
 		}
-		d.greeted = true
 		d.paused = hello.Paused
 		if hello.Op != messages.OpHello { // only an answer says it
 			d.reading = hello.Reading
@@ -41,33 +41,18 @@ func (x *exchange) noteAbilities(p peer.ID, hello messages.Summary) error {
 	if !members.HasAll(members.Abilities, hello.Needs) {
 		return messages.ErrOutdatedHere
 	}
+	if members.IsOutdated(hello.Can) {
+		return messages.ErrOutdated
+	}
 	return nil
 }
 
-// lacks reports whether the device is known to lack an ability.
-func (d *device) lacks(ability string) bool {
-	return (d.greeted || !d.Seen.IsZero()) && !slices.Contains(d.Can, ability)
-}
-
-// isOutdated reports whether the folder has grown beyond what a device can do. The caller holds mu.
-func (x *exchange) isOutdated(d *device) bool {
-	return (len(x.members.Changes) > members.FirstChangesMax && d.lacks(members.CanManyChanges)) ||
-		(x.store.state != nil && len(x.store.state.Known) > members.FirstRunsMax && d.lacks(members.CanManyRuns)) ||
-		(len(x.members.Unclear) > 0 && d.lacks(members.CanReadNeeds))
-}
-
-// checkRoomForDevice returns ErrRefused if this device or another one would not accept a further addition.
+// checkRoomForDevice returns ErrRefused if the devices would not accept a further addition.
 func (x *exchange) checkRoomForDevice() error {
 	x.store.mu.Lock()
 	defer x.store.mu.Unlock()
 	if len(x.members.Changes) >= members.ChangesMax || x.members.Signed[x.syncer.Node.ID()] >= members.SignedMax {
 		return newRefusal("sync.too_many_changes", "%s has had too many devices: make the code on another device, or stop syncing it on all devices and begin again", names.Escape(x.dir))
-	}
-	for p, d := range x.devices {
-		if name := x.nameDevice(p); d.lacks(members.CanManyChanges) && !x.members.FitsFirstRelease() {
-			err := refusal(fmt.Sprintf("%s needs an update of p2pshare before %s can have further devices", name, names.Escape(x.dir)))
-			return report.WithKey(err, "sync.device_needs_update", report.Values{"device": name})
-		}
 	}
 	return nil
 }
@@ -76,8 +61,6 @@ func (x *exchange) checkRoomForDevice() error {
 func (x *exchange) explainRefusals(s *report.Synced) {
 	for i, shown := range s.Devices {
 		switch d := x.devices[shown.Peer]; {
-		case x.isOutdated(d):
-			s.Devices[i].Problem = messages.ErrOutdated.Error()
 		case errors.Is(d.refusal, messages.ErrMalformed) && !members.HasAll(members.Abilities, d.Can):
 			s.Devices[i].Problem = messages.ErrOutdatedHere.Error()
 		case d.refusal == messages.ErrRemoved && d.ending.Inviter != "" && s.Err == errRemovedHere:

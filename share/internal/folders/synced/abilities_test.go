@@ -44,26 +44,23 @@ func TestUnknownFieldsAreStoredAndPassedOn(t *testing.T) {
 	}
 }
 
-func TestFirstReleaseIsOutdatedOnlyIfTheFolderNeedsMore(t *testing.T) {
+func TestGreetingSaysWhichDeviceNeedsAnUpdate(t *testing.T) {
 	f := newTestLoop(t, "").exchange
-	first := &device{greeted: true}
-	present := &device{greeted: true, Contact: state.Contact{Can: members.Abilities}}
-	if f.isOutdated(first) {
-		t.Error("the first release is outdated in a usual folder")
-	}
-	f.members.Changes = make([]members.Change, members.FirstChangesMax+1)
-	if !f.isOutdated(first) || f.isOutdated(present) {
-		t.Errorf("with many changes, outdated: the first release %t, this one %t", f.isOutdated(first), f.isOutdated(present))
-	}
-	if err := f.noteAbilities("", messages.Summary{Needs: []string{members.CanReadNeeds, "links"}}); err != messages.ErrOutdatedHere {
-		t.Errorf("noteAbilities with an unknown need = %v, want ErrOutdatedHere", err)
+	for want, hello := range map[error]messages.Summary{
+		nil:                      {Can: append([]string{"links"}, members.Abilities...), Needs: members.Abilities},
+		messages.ErrOutdated:     {Can: members.Abilities[1:]},
+		messages.ErrOutdatedHere: {Can: members.Abilities, Needs: []string{"needs", "links"}},
+	} {
+		if err := f.noteAbilities("", hello); err != want {
+			t.Errorf("noteAbilities with %q that needs %q = %v, want %v", hello.Can, hello.Needs, err, want)
+		}
 	}
 }
 
 func TestManyNewRunsAreRefusedForAWhile(t *testing.T) {
 	d := &device{}
 	now := time.Now()
-	if d.admitRuns(members.FirstRunsMax, now) || !d.admitRuns(runsBurst, now) || d.admitRuns(runsBurst, now) || !d.admitRuns(0, now) {
+	if d.admitRuns(20*runsBurst, now) || !d.admitRuns(runsBurst, now) || d.admitRuns(runsBurst, now) || !d.admitRuns(0, now) {
 		t.Error("a device may not report exactly one burst of runs")
 	}
 	d.refusal = errTooManyRuns

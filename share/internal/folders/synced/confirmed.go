@@ -6,7 +6,6 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
-	"github.com/p2pshare/p2pshare/share/internal/folders/synced/members"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -90,9 +89,9 @@ func (x *exchange) addConfirmed(set *index.Known, stamps index.Known) {
 	x.hasUnsavedContacts = true
 }
 
-// keepsAll reports whether the device takes every file, as far as it can be asked.
+// keepsAll reports whether the device takes every file.
 func (d *device) keepsAll() bool {
-	return !d.Partial && (!d.Excludes || d.lacks(members.CanLeftOut))
+	return !d.Partial && !d.Excludes
 }
 
 // hasDeviceThatKeepsAll reports whether another device takes every file. The caller holds mu.

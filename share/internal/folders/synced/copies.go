@@ -9,7 +9,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/internal/folders/placing"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
-	"github.com/p2pshare/p2pshare/share/internal/folders/synced/members"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/messages"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -20,7 +19,7 @@ func (h Handle) ListCopies(ctx context.Context, device peer.ID, p names.Path) ([
 	if device == h.Syncer.Node.ID() {
 		return h.f.holdings.listCopies(ctx, p)
 	}
-	answer, err := h.f.exchange.askSlowly(ctx, device, members.CanVersions, messages.Summary{Op: messages.OpVersions, Path: p}, nil, 0)
+	answer, err := h.f.exchange.askSlowly(ctx, device, messages.Summary{Op: messages.OpVersions, Path: p}, nil, 0)
 	return slices.DeleteFunc(answer.Copies, messages.Copy.IsInvalid), err
 }
 

@@ -20,7 +20,7 @@ import (
 // While the first device of a folder reads its files, its index is early: it has the ignore files, but lacks others. A device that
 // joins with an empty directory asks for it all the same, and downloads meanwhile. Until the rest has arrived, that device is not up
 // to date, and treats further devices as the first one does. A device that brings files waits for the whole index, because it must
-// compare them, and so does one of an earlier release. The first device merges no news until it has read its files.
+// compare them. The first device merges no news until it has read its files.
 
 // errEarlyIndex is the reason why a folder waits if its first device has gone offline while it was reading.
 var errEarlyIndex = report.WithKey(errors.New("the device that has begun the folder has not listed all of its files yet"), report.KeySyncEarlyIndex, nil)

@@ -43,7 +43,6 @@ type device struct {
 
 	online  bool
 	tried   bool  // a dial has ended since this peer was started, and not only because one side was busy
-	greeted bool  // state.Contact.Can was received since this peer was started
 	refusal error // one of messages.Refusals, messages.ErrMalformed or errTooManyRuns; nil: none
 
 	ending   members.Ending // with messages.ErrRemoved

@@ -11,7 +11,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/folders/placing"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
-	"github.com/p2pshare/p2pshare/share/internal/folders/synced/members"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/state"
 	"github.com/p2pshare/p2pshare/share/internal/shares/inuse"
@@ -31,16 +30,16 @@ func (h Handle) Disclaim(files Files) (end func()) {
 }
 
 // AskToVerify returns those of at most messages.AskedMax files that a device has just read at their paths. apart is true if these
-// are known to be other files than the ones here. It returns messages.ErrOutdated if the device's release can't verify.
+// are known to be other files than the ones here.
 func (h Handle) AskToVerify(ctx context.Context, device peer.ID, files Files) (verified Files, apart bool, err error) {
 	mark, removeMark := placing.WriteMark(h.Dir)
 	defer removeMark()
 	x := h.f.exchange
-	answer, err := x.askSlowly(ctx, device, members.CanVerify, messages.Summary{Op: messages.OpVerify, Mark: mark}, files, messages.AskedMax)
+	answer, err := x.askSlowly(ctx, device, messages.Summary{Op: messages.OpVerify, Mark: mark}, files, messages.AskedMax)
 	if err != nil {
 		return nil, false, err
 	}
-	return maps.Collect(answer.IndexNews.Versions.All()), mark != "" && x.isAble(device, members.CanMarks), nil
+	return maps.Collect(answer.IndexNews.Versions.All()), mark != "", nil
 }
 
 // AskWhichArePresent returns those of at most messages.AskedMax contents that a device can send by its records.

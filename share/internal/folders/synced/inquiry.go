@@ -15,32 +15,23 @@ import (
 
 // An inquiry is a request about the files on a device. It has a stream of its own, because its answer may take long.
 
-// askSlowly sends an inquiry about some files, and returns its answer, which may have the given number of versions. It returns
-// messages.ErrOutdated if the device lacks the ability.
-func (x *exchange) askSlowly(ctx context.Context, device peer.ID, ability string, request messages.Summary, about Files, versions int) (messages.Message, error) {
-	return x.inquire(ctx, device, ability, request, index.NewsOf(about), versions)
+// askSlowly sends an inquiry about some files, and returns its answer, which may have the given number of versions.
+func (x *exchange) askSlowly(ctx context.Context, device peer.ID, request messages.Summary, about Files, versions int) (messages.Message, error) {
+	return x.inquire(ctx, device, request, index.NewsOf(about), versions)
 }
 
 // inquire is askSlowly with any stamps and versions in the request.
-func (x *exchange) inquire(ctx context.Context, device peer.ID, ability string, request messages.Summary, about index.News, versions int) (messages.Message, error) {
+func (x *exchange) inquire(ctx context.Context, device peer.ID, request messages.Summary, about index.News, versions int) (messages.Message, error) {
 	c, closeConn, err := x.dialAndGreetDevice(ctx, peer.AddrInfo{ID: device})
 	if err != nil {
 		return messages.Message{}, err
 	}
 	defer closeConn()
-	if !x.isAble(device, ability) {
-		return messages.Message{}, messages.ErrOutdated
-	}
 	answer, err := x.askDevice(c, request, about, versions)
 	for err == nil && answer.Op == messages.OpWait {
 		answer, err = c.ReadMessage(versions)
 	}
 	return answer, err
-}
-
-func (x *exchange) isAble(device peer.ID, ability string) (able bool) {
-	x.store.withLock(func() { able = x.devices[device] != nil && !x.devices[device].lacks(ability) })
-	return able
 }
 
 func isInquiry(op string) bool {

@@ -55,7 +55,7 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 		return found
 	}
 	u.board.settle() // only now may other devices ask what this one has
-	lost, withheld := u.findLostVersions(ctx, unsaved)
+	lost := u.findLostVersions(ctx, unsaved)
 	if len(lost) == 0 {
 		return false
 	}
@@ -69,7 +69,7 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 				v.GivenUp = true
 				v.Time = u.newDeletionVersion(id).Time
 				v.Cause = u.state.Get(p).Cause
-				v.Withheld = slices.Contains(withheld, id) || u.store.isSuperseded(p)
+				v.Withheld = u.store.isSuperseded(p)
 				u.state.Enter(p, v)
 				if isFailedUndo(v) {
 					keepFiles()
@@ -80,9 +80,9 @@ func (u *update) recoverOrGiveUpMissing(ctx context.Context, wanted []names.Path
 	return true
 }
 
-// findLostVersions returns the contents that this device may give up at some of the paths, and those that a device withholds.
+// findLostVersions returns the contents that this device may give up at some of the paths.
 // Unless all devices are online, these are only superseded ones.
-func (u *update) findLostVersions(ctx context.Context, paths []names.Path) (map[names.Path]content.ID, []content.ID) {
+func (u *update) findLostVersions(ctx context.Context, paths []names.Path) map[names.Path]content.ID {
 	before := u.exchange.getMembers()
 	online := u.exchange.listOnline()
 	if len(online) != len(before.ByPeer)-1 {
@@ -96,9 +96,9 @@ func (u *update) findLostVersions(ctx context.Context, paths []names.Path) (map[
 		}
 		asked[u.state.Get(p).ID], asked[u.store.findVersionToKeep(p)] = true, true
 	}
-	gone, withheld := u.askWhichAreLost(ctx, online, slices.Collect(maps.Keys(asked)))
+	gone := u.askWhichAreLost(ctx, online, slices.Collect(maps.Keys(asked)))
 	if len(u.exchange.getMembers().Changes) != len(before.Changes) {
-		return nil, nil
+		return nil
 	}
 
 	lost := map[names.Path]content.ID{}
@@ -107,7 +107,7 @@ func (u *update) findLostVersions(ctx context.Context, paths []names.Path) (map[
 			lost[p] = id
 		}
 	}
-	return lost, withheld
+	return lost
 }
 
 // findVersionToKeep returns the content that no device may have before this one enters its own file at p. That is the wanted one, except
@@ -233,22 +233,21 @@ func (u *update) restoreOldVersions(ctx context.Context) error {
 	return u.RestoreOld(ctx, u.holdings.inOld)
 }
 
-// askWhichAreLost returns those of the contents that no device online can send, and those that a device of 0.4.0 withholds. It
+// askWhichAreLost returns those of the contents that no device online can send. It
 // returns none unless these devices have looked at their disks, and know exactly what this one knows.
-func (u *update) askWhichAreLost(ctx context.Context, online []peer.AddrInfo, ids []content.ID) (lost, withheld []content.ID) {
+func (u *update) askWhichAreLost(ctx context.Context, online []peer.AddrInfo, ids []content.ID) []content.ID {
 	had := u.holdings.listPresent(ids)
 	if len(had) == len(ids) {
-		return nil, nil
+		return nil
 	}
 	for _, p := range online {
 		answer, err := u.exchange.askWhichArePresent(ctx, p, ids)
 		if err != nil || !maps.Equal(answer.IndexNews.Known, u.state.Known) {
-			return nil, nil
+			return nil
 		}
 		had = append(had, answer.IDs...)
-		withheld = append(withheld, answer.Withheld...)
 	}
-	return slices.DeleteFunc(ids, func(id content.ID) bool { return slices.Contains(had, id) }), withheld
+	return slices.DeleteFunc(ids, func(id content.ID) bool { return slices.Contains(had, id) })
 }
 
 func (x *exchange) askWhichArePresent(ctx context.Context, p peer.AddrInfo, ids []content.ID) (messages.Message, error) {

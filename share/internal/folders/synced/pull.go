@@ -147,7 +147,7 @@ func (x *exchange) pullFrom(ctx context.Context, p peer.ID, d *device, begun *st
 				own = index.News{Known: maps.Clone(asked.Known)}
 				digest = asked.Digest
 			}
-			if begun.State != asked || !slices.Contains(d.Can, members.CanParts) {
+			if begun.State != asked {
 				*begun = state.BegunNews{State: asked}
 			}
 		})
@@ -221,8 +221,8 @@ func (x *exchange) deliverNews(d *device, c *messages.Conn, answer messages.Mess
 	d.asks = answer.Asks
 	d.expected = false
 	d.failure = report.ParseSyncFailure(answer.Failure)
-	if excludes := answer.Excludes || d.lacks(members.CanVerify); d.Partial != answer.Partial || d.Excludes != excludes {
-		d.Excludes = excludes
+	if d.Partial != answer.Partial || d.Excludes != answer.Excludes {
+		d.Excludes = answer.Excludes
 		d.Partial = answer.Partial
 		x.saveDevices()
 	}

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"io"
 	"maps"
-	"math"
-	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
@@ -59,8 +57,9 @@ func (x *exchange) serveDevice(ctx context.Context, c *messages.Conn, request me
 	if placing.SeesMark(x.dir, request.Mark) {
 		return messages.ErrSameFolder
 	}
+	isOutdated := members.IsOutdated(request.Can)
 	if request.Offer != "" && len(request.Name) <= members.NameBytesMax && x.syncer.Offers.Redeem(request.Offer, x.id, p) {
-		if !slices.Contains(request.Can, members.CanManyChanges) && !x.getMembers().FitsFirstRelease() {
+		if isOutdated {
 			return messages.ErrOutdatedHere
 		}
 		if err := x.commitMemberChange(members.Change{Add: p, Name: request.Name}); err != nil {
@@ -68,17 +67,16 @@ func (x *exchange) serveDevice(ctx context.Context, c *messages.Conn, request me
 		}
 	}
 	var served *state.Folder
-	partLen := math.MaxInt
-	if slices.Contains(request.Can, members.CanParts) {
-		partLen = messages.PartVersions
-	}
 	for {
 		if err := x.mergeMembersAndAuthorize(p, request.Members); err != nil {
 			return err
 		}
+		if isOutdated {
+			return messages.ErrOutdatedHere
+		}
 		c.Admitted = true
 		changed := x.board.news.Next()
-		answer, news, err := x.answerRequest(c, request, partLen, &served)
+		answer, news, err := x.answerRequest(c, request, &served)
 		if err == nil && isInquiry(request.Op) {
 			err = x.answerInquiry(ctx, c, request)
 		} else if err == nil && request.Op != messages.OpWait {
@@ -98,7 +96,7 @@ func (x *exchange) serveDevice(ctx context.Context, c *messages.Conn, request me
 
 // answerRequest returns the answer to a member. served is the state that earlier answers on this stream came from. If the state
 // was replaced since, the result is messages.ErrBusy.
-func (x *exchange) answerRequest(c *messages.Conn, request messages.Message, partLen int, served **state.Folder) (answer messages.Summary, news index.News, err error) {
+func (x *exchange) answerRequest(c *messages.Conn, request messages.Message, served **state.Folder) (answer messages.Summary, news index.News, err error) {
 	if p := c.Conn().RemotePeer(); request.Op == messages.OpHello {
 		x.storeAddrs(p, request.Addrs)
 		x.signalDeviceSeen(p, c.Conn().ID())
@@ -131,7 +129,7 @@ func (x *exchange) answerRequest(c *messages.Conn, request messages.Message, par
 		answer.Reading = isEarly
 		answer.Partial = x.store.state.HasChoices()
 		answer.Excludes = x.store.hasOwnRules()
-		return answer, x.store.state.NewsPartFor(request.IndexNews.Known, request.Digest, request.Got, partLen), nil
+		return answer, x.store.state.NewsPartFor(request.IndexNews.Known, request.Digest, request.Got, messages.PartVersions), nil
 	case request.Op == messages.OpHas && len(request.IDs) <= messages.AskedMax:
 		x.holdings.noteAsked()
 		answer.IDs = x.holdings.selectPresent(request.IDs)

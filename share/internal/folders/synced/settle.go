@@ -10,7 +10,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
-	"github.com/p2pshare/p2pshare/share/internal/folders/synced/members"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/messages"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -25,8 +24,6 @@ const (
 	meetMax = 10 * time.Second
 	// restMax is how long a folder waits for a dial, or for the news that a device has announced.
 	restMax = dialMax + catchUpMax
-	// stallMax is how long a device without members.CanApply may take while it downloads nothing that it lacks.
-	stallMax = time.Minute
 	// farewellMax is how long the other devices get to learn the result.
 	farewellMax = 2 * time.Second
 )
@@ -43,22 +40,20 @@ func (s standing) hasAll(stamps index.Known) bool { return !s.behind && s.known.
 // reply is the result of asking a device. Its stamps are nil if the device has said nothing.
 type reply struct {
 	standing
-	answered bool        // false: the standing comes from a pull
+	answered bool        // false: the device has not answered messages.OpSettle
 	scanned  index.Known // the stamps in its first answer, which this device must get
 }
 
 // settlement is one call of Syncer.Settle.
 type settlement struct {
 	*folder
-	since     time.Time
-	countSent func() int64
-	replies   map[peer.ID]reply
+	since   time.Time
+	replies map[peer.ID]reply
 }
 
 // Settle exchanges the changes that the folder at dir has now, here and on the devices that are online. In the result, the
-// devices count as online that have answered after since, even if they have gone again. countSent returns the bytes that this peer
-// has uploaded.
-func (s *Syncer) Settle(ctx context.Context, dir string, since time.Time, countSent func() int64) (report.Synced, error) {
+// devices count as online that have answered after since, even if they have gone again.
+func (s *Syncer) Settle(ctx context.Context, dir string, since time.Time) (report.Synced, error) {
 	f, err := s.findByDir(dir)
 	if err != nil {
 		return report.Synced{}, err
@@ -66,7 +61,7 @@ func (s *Syncer) Settle(ctx context.Context, dir string, since time.Time, countS
 	if f.checkRunning() != nil {
 		return f.describeFolder(), nil
 	}
-	st := &settlement{folder: f, since: since, countSent: countSent, replies: map[peer.ID]reply{}}
+	st := &settlement{folder: f, since: since, replies: map[peer.ID]reply{}}
 	return st.run(ctx)
 }
 
@@ -237,75 +232,18 @@ func (st *settlement) askEach(ctx context.Context, devices []peer.AddrInfo, op s
 	replies := make([]reply, len(devices))
 	var asking sync.WaitGroup
 	for i, d := range devices {
-		asking.Go(func() {
-			switch {
-			case st.exchange.isAble(d.ID, members.CanApply):
-				replies[i] = st.sendRequest(ctx, d.ID, op, stamps)
-			case op == messages.OpSettle && st.exchange.isAble(d.ID, members.CanSettle):
-				replies[i] = st.askEarlierRelease(ctx, d.ID, stamps)
-			default:
-				replies[i].standing = st.watchPulls(ctx, d.ID, stamps)
-			}
-		})
+		asking.Go(func() { replies[i] = st.sendRequest(ctx, d.ID, op, stamps) })
 	}
 	asking.Wait()
 	return replies
 }
 
 func (st *settlement) sendRequest(ctx context.Context, p peer.ID, op string, stamps index.Known) reply {
-	answer, err := st.exchange.inquire(ctx, p, members.CanSettle, messages.Summary{Op: op}, index.News{Known: stamps}, 0)
+	answer, err := st.exchange.inquire(ctx, p, messages.Summary{Op: op}, index.News{Known: stamps}, 0)
 	if err != nil {
 		return reply{} // the result names the device
 	}
 	return reply{standing{answer.IndexNews.Known, answer.Behind, answer.Waits, answer.Asks}, true, answer.IndexNews.Known}
-}
-
-// askEarlierRelease limits the wait for a device that answers messages.OpSettle only when its folder has stopped changing.
-func (st *settlement) askEarlierRelease(ctx context.Context, p peer.ID, stamps index.Known) reply {
-	ctx, cancel := context.WithCancel(ctx)
-	var pulled standing
-	var watching sync.WaitGroup
-	watching.Go(func() {
-		defer cancel()
-		pulled = st.watchPulls(ctx, p, stamps)
-		chans.Await(ctx, time.After(stallMax)) // the answer ends the wait
-	})
-	r := st.sendRequest(ctx, p, messages.OpSettle, stamps)
-	cancel()
-	watching.Wait()
-	if !r.answered {
-		r.standing = pulled
-	}
-	return r
-}
-
-// watchPulls waits for a device that only says whether it is behind, and not whether it still works. Uploads prolong the wait,
-// until each device could have got the whole folder.
-func (st *settlement) watchPulls(ctx context.Context, p peer.ID, stamps index.Known) (last standing) {
-	s := st.describeFolder()
-	sent := st.countSent()
-	sentAt := time.Now()
-	sentMax := sent + s.Size*int64(len(s.Devices))
-	for time.Since(sentAt) < stallMax {
-		var online bool
-		st.store.withLock(func() {
-			if d := st.exchange.devices[p]; d != nil {
-				last = d.getStanding()
-				online = d.online
-			}
-		})
-		if !online {
-			return standing{}
-		}
-		if last.hasAll(stamps) || last.asks || chans.Await(ctx, time.After(settleEvery)) != nil {
-			break
-		}
-		if now := min(st.countSent(), sentMax); now != sent {
-			sent = now
-			sentAt = time.Now()
-		}
-	}
-	return last
 }
 
 // confirmReplies records what the devices have applied, because this peer may stop before its next pull.

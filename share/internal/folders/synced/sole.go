@@ -10,7 +10,6 @@ import (
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
-	"github.com/p2pshare/p2pshare/share/internal/folders/synced/members"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/state"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -121,7 +120,7 @@ func (x *exchange) countSoleFiles(selections map[peer.ID]selection, answers int)
 func (x *exchange) askWhatIsLeftOut(ctx context.Context, device peer.ID) (map[names.Path]bool, error) {
 	ctx, cancel := patience.WithTimeout(ctx, redialMax)
 	defer cancel()
-	answer, err := x.askSlowly(ctx, device, members.CanLeftOut, messages.Summary{Op: messages.OpLeftOut}, nil, messages.VersionsMax)
+	answer, err := x.askSlowly(ctx, device, messages.Summary{Op: messages.OpLeftOut}, nil, messages.VersionsMax)
 	paths := map[names.Path]bool{}
 	for p := range answer.IndexNews.Versions.All() {
 		paths[p] = true

@@ -22,7 +22,6 @@ const (
 )
 
 // WithDates returns r with the dates that FetchTimes needs. The peers may have the list of times.
-// It is for p2pshare itself, and may change.
 func (r Resolved) WithDates(d report.Dates, peers ...peer.AddrInfo) Resolved {
 	r.origin = r.origin.mergedWith(origin{peers: peers})
 	r.dates = d

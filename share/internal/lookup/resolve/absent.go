@@ -30,7 +30,7 @@ func (e *UndecidedError) Is(target error) bool {
 	return len(e.Offers) == 0 && (target == report.ErrNotFound || target == report.ErrUnasked)
 }
 
-// Sentence returns the text of e with its values. It is for p2pshare itself, and may change.
+// Sentence returns the text of e with its values.
 func (e *UndecidedError) Sentence() report.Sentence {
 	name := names.Escape(string(e.Name))
 	if len(e.Offers) == 0 {

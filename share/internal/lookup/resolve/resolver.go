@@ -133,7 +133,7 @@ type AmbiguousError struct {
 
 func (e *AmbiguousError) Error() string { return e.Sentence().String() }
 
-// Sentence returns the text of e with its values. It is for p2pshare itself, and may change.
+// Sentence returns the text of e with its values.
 func (e *AmbiguousError) Sentence() report.Sentence {
 	s := report.Sentencef("%q refers to %d different files or folders", names.Escape(string(e.Name)), len(e.Candidates))
 	switch {

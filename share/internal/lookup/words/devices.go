@@ -75,14 +75,8 @@ func deriveRevision(shared report.Shared) int64 {
 // CallDevice implements Library.CallDevice of package share.
 func (in *Interpreter) CallDevice(ctx context.Context, name string, peers []peer.AddrInfo) {
 	addrs := in.ProbedAddrs(name)
-	for _, n := range in.MeetPeers(ctx, peers) {
-		if n.Alias != "" || len(n.Addrs) == 0 {
-			continue
-		}
-		if ip, ok := node.IPOf(n.Addrs[0]); ok { // earlier releases tell their names only in datagrams
-			addrs = append(addrs, ip)
-		}
-	}
+	in.MeetPeers(ctx, peers) // it remembers their names
+
 	var wg sync.WaitGroup
 	for _, ip := range addrs {
 		wg.Go(func() { in.Node.Probe(ctx, netip.PrefixFrom(ip, ip.BitLen())) }) // after an error, the device stays unknown

@@ -17,12 +17,9 @@ import (
 // A code consists of a public number and secret words, such as 4821-guitar-river-lamp. A receiver finds the
 // sender by the DHT key of the number: on the local network, and in the DHTs, where the sender announces it
 // until the offer ends. In the public IPFS DHT, strangers could search for all numbers and list the senders. There, the
-// key is also made from the first word; see names.Rendezvous. Earlier versions search for the number only.
+// key is also made from the first word; see names.Rendezvous.
 
 const (
-	// numberDelay is how long an offer waits for a receiver before its number is announced in the public IPFS DHT.
-	// Receivers with earlier versions search for 90 seconds.
-	numberDelay = 30 * time.Second
 	announceMax = 30 * time.Second // timeout of one announcement
 	// A code is announced a second time after announceSoon, because the routing tables of the DHTs may have
 	// been incomplete at first. Each further wait is twice as long, up to announceEvery. Records expire after
@@ -43,8 +40,8 @@ func (d *Desk) Matches(prefix []byte) bool {
 	})) > 0
 }
 
-// codeNumberDHTKeys returns the DHT keys of the number of a code. Users of earlier versions type all its digits, and
-// others only the first four.
+// codeNumberDHTKeys returns the DHT keys of the number of a code. A receiver may search for all its digits, or only
+// for the first four.
 func codeNumberDHTKeys(code names.Code) []multihash.Multihash {
 	return slices.CompactFunc([]multihash.Multihash{code.Key(), names.Code{Number: code.ShortNumber()}.Key()}, slices.Equal)
 }
@@ -82,27 +79,19 @@ func (s codedOffer) keepAnnouncingInIPFS(ctx context.Context) {
 			return
 		}
 	}
-	first, later := s.listKeysInIPFS()
-	defer n.StopProviding(slices.Concat(first, later)...)
-	for _, keys := range [][]multihash.Multihash{first, later} {
-		if err := n.KeepProvidingIPFS(keys...); err != nil {
-			s.desk.cfg.Log.Warn("announce a code", "err", err)
-		}
-		if chans.Await(ctx, time.After(numberDelay)) != nil {
-			return
-		}
+
+	keys := s.listKeysInIPFS()
+	defer n.StopProviding(keys...)
+	if err := n.KeepProvidingIPFS(keys...); err != nil {
+		s.desk.cfg.Log.Warn("announce a code", "err", err)
 	}
 	<-ctx.Done()
 }
 
-// listKeysInIPFS locks desk.mu, and returns the DHT keys under which the code of an open offer is announced in the public IPFS
-// DHT: at once, and after numberDelay for receivers with earlier versions.
-func (s *sentOffer) listKeysInIPFS() (first, later []multihash.Multihash) {
+// listKeysInIPFS locks desk.mu, and returns the DHT keys under which the code of an open offer is announced in the public IPFS DHT.
+func (s *sentOffer) listKeysInIPFS() (keys []multihash.Multihash) {
 	for _, r := range s.computeIPFSRendezvous() {
-		first = append(first, r.Key)
+		keys = append(keys, r.Key)
 	}
-	if first != nil && !s.HideNumber {
-		later = append(later, s.snapshotOffer().parseCode().Key())
-	}
-	return first, later
+	return keys
 }

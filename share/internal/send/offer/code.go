@@ -27,7 +27,7 @@ func (s codedOffer) run(ctx context.Context) {
 func (s codedOffer) opensByCode() bool { return true }
 
 func (s codedOffer) applyReceiverState(t *report.OfferTaker, state report.OfferState) report.OfferState {
-	if state == report.OfferDelivered && s.listed[t.Peer].lacksItem { // web pages and earlier versions report this although they lack some files
+	if state == report.OfferDelivered && s.listed[t.Peer].lacksItem { // web pages report this although they lack some files
 		state = report.OfferWaiting
 	}
 	if t.State == report.OfferDelivered && state.Open() {

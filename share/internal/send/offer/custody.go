@@ -185,7 +185,7 @@ func (d *Desk) parseSealedOffer(p peer.ID, m message) (*sentOffer, error) {
 		st.Longer = l
 		o.Code = l.Number
 	}
-	return &sentOffer{Offer: o, Stored: st, Keep: true, HideNumber: m.Longer != nil && st.Longer == nil, clock: time.Now()}, nil
+	return &sentOffer{Offer: o, Stored: st, Keep: true, clock: time.Now()}, nil
 }
 
 func isSealedCode(number, verifier string) bool {

@@ -15,7 +15,6 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/nodetest"
 	"github.com/p2pshare/p2pshare/node/testset"
@@ -389,19 +388,18 @@ func TestStoreLastsLongerThanItsFiles(t *testing.T) {
 	})
 }
 
-// A holder announces a number of four digits in the public IPFS DHT only for a sender of an earlier version.
-func TestHolderHidesTheShortNumber(t *testing.T) {
+func TestHolderAcceptsASecondCodeAndAnnouncesNoNumber(t *testing.T) {
 	testset.Long(t, "derives keys from long codes, which is slow on purpose")
 	longer := longerCode{Number: "482107", Verifier: strings.Repeat("4b", 32), Note: "efgh"}
 	for why, c := range map[string]struct {
-		ipfs      bool
-		longer    *longerCode
-		announced string // the number that is announced; "error": the offer is refused
+		ipfs   bool
+		longer *longerCode
+		number string // the second number that the holder accepts; "error": the offer is refused
 	}{
 		"two codes":                  {true, &longer, "482107"},
 		"the holder joins later":     {false, &longer, ""},
-		"no room for a second note":  {true, &longerCode{}, ""},
-		"an earlier sender":          {true, nil, "4821"},
+		"one code":                   {true, &longerCode{}, ""},
+		"another implementation":     {true, nil, ""},
 		"the number of another code": {true, &longerCode{"555507", longer.Verifier, "efgh"}, "error"},
 		"the same number":            {true, &longerCode{"4821", longer.Verifier, "efgh"}, "error"},
 		"words":                      {true, &longerCode{"482107", "guitar", "efgh"}, "error"},
@@ -417,18 +415,16 @@ func TestHolderHidesTheShortNumber(t *testing.T) {
 		m := leaveMessage()
 		m.Longer = c.longer
 		answer := nas.answerDepositRequest("ann", m)
-		if (answer.Error != "") != (c.announced == "error") || (answer.Number == longer.Number) != (c.announced == longer.Number) {
+		if (answer.Error != "") != (c.number == "error") || (answer.Number == longer.Number) != (c.number == longer.Number) {
 			t.Errorf("%s: the answer is %+v", why, answer)
 		}
 		if answer.Error != "" {
 			continue
 		}
-		var want []multihash.Multihash
-		if c.announced != "" {
-			want = append(want, names.Code{Number: c.announced}.Key())
-		}
-		if _, later := nas.findSentOffer("a1").listKeysInIPFS(); !slices.EqualFunc(later, want, slices.Equal) {
-			t.Errorf("%s: the keys %v are announced, want that of %q", why, later, c.announced)
+		for _, key := range nas.findSentOffer("a1").listKeysInIPFS() {
+			if slices.Equal(key, names.Code{Number: m.Number}.Key()) || slices.Equal(key, names.Code{Number: longer.Number}.Key()) {
+				t.Errorf("%s: a number is announced", why)
+			}
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package offer
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,13 +31,12 @@ type sealedFiles struct {
 	Longer   *longerCode        `json:"longer,omitempty"`
 }
 
-// longerCode is a second code of a sealed offer, with the same words and two more digits. Earlier versions search the
-// public IPFS DHT for the number that their user types, and strangers could try all numbers of four digits. The keys of a
-// code depend on its whole number, and web pages accept only four digits. So each of the two codes has a note.
+// longerCode is a second code of a sealed offer, with the same words and two more digits. Only senders of release 0.7.0 make one.
+// Others send an empty one, because a holder of that release would otherwise announce the number in the public IPFS DHT.
 type longerCode struct {
 	Number   string `json:"number"`
 	Verifier string `json:"verifier"`
-	Note     string `json:"sealed,omitempty"` // empty: two notes do not fit into a line, so there is no second code
+	Note     string `json:"sealed,omitempty"` // empty: there is no second code
 }
 
 // twoNotesMax is the maximum length of a note that fits into the request opLeave twice.
@@ -205,7 +203,6 @@ type Handover struct {
 	// Offer has the ID and what the sender's user sees. Holder, Code, Left and Expires are set.
 	Offer          report.Offer
 	Note, Verifier string
-	Longer         *longerCode        // replaces the number of the code if the holder uses the public IPFS DHT
 	Paths          []string           // of the encrypted files, which are shared only for this offer
 	Items          []report.OfferItem // the encrypted files
 }
@@ -213,18 +210,12 @@ type Handover struct {
 // SealNote chooses a new code for the offer, and encrypts its description with it. This takes a moment.
 func (h *Handover) SealNote(note seal.Note) error {
 	code := names.NewLongCode()
-	longer := code.AddDigits()
-	keys, longerKeys := seal.KeysOfCode(code), seal.KeysOfCode(longer)
+	keys := seal.KeysOfCode(code)
 	text, err := note.Seal(keys.Note)
-	longerText, longerErr := note.Seal(longerKeys.Note)
 	h.Offer.Code = code.String()
 	h.Note = text
 	h.Verifier = keys.Verifier
-	h.Longer = (&longerCode{longer.Number, longerKeys.Verifier, longerText})
-	if len(text) > twoNotesMax {
-		h.Longer = &longerCode{}
-	}
-	return cmp.Or(err, longerErr)
+	return err
 }
 
 // errorNumber is the answer to opLeave if the holder has another offer with the same number.
@@ -240,7 +231,7 @@ func (d *Desk) LeaveWithHolder(ctx context.Context, l Handover) (report.Offer, e
 	s := deposit{directOffer{d.newSentOffer(l.Offer, l.Paths)}}
 	s.To = s.Holder
 	s.Sealed = true
-	s.Stored = &sealedFiles{l.Note, l.Verifier, l.Items, l.Longer}
+	s.Stored = &sealedFiles{l.Note, l.Verifier, l.Items, &longerCode{}}
 	m := s.newDeliveryMessage() // now, because Run may deliver the offer as soon as it is in the book
 	d.mu.Lock()
 	err := d.addSentOffer(s.sentOffer)
@@ -262,9 +253,6 @@ func (d *Desk) LeaveWithHolder(ctx context.Context, l Handover) (report.Offer, e
 	}
 	s.HolderPages = filterBrowserAddrs(answer.Pages)
 	s.Keep = true
-	if l.Longer != nil && l.Longer.Note != "" && answer.Number == l.Longer.Number && s.canBeReceived() {
-		s.Code = names.Code{Number: answer.Number, Words: s.parseCode().Words}.String()
-	}
 	d.saveOffers() // ignore the error: the offer works, but a restart ends it if Keep was not stored
 	return s.offerForDisplay(), nil
 }

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	mh "github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/limit"
@@ -47,10 +46,6 @@ const (
 	// sender has announced it.
 	searchAgain = time.Second
 	searchEvery = 15 * time.Second
-	// numberAfter is how long the public IPFS DHT is searched only for the number and the first word of a code. After that time,
-	// the DHT is also searched for the number alone, because senders of earlier versions announce only the number. The servers of
-	// the DHT then see the number.
-	numberAfter = 3 * time.Second
 	// rollCallMax is how long before its end a search without a result begins to find out who can't be asked.
 	rollCallMax = 3 * time.Second
 )
@@ -232,27 +227,11 @@ func (f *codeSearch) searchDHTs(ctx context.Context) {
 		}
 	})
 	f.group.Go(func() { f.searchMainline(ctx) })
-	waited := false
 	for range attempts {
-		if n.HasIPFS() && !waited {
-			waited = true
-			f.searchDHTsExceptIPFS(ctx, numberAfter)
-		}
 		if n.WaitDHT(ctx) {
-			f.askProviders(ctx, ctx, n.FindProviders)
+			f.askProviders(ctx, f.findProvidersOutsideIPFS)
 		}
 	}
-}
-
-// searchDHTsExceptIPFS searches all DHTs except that of IPFS for the number. It returns after the given time.
-func (f *codeSearch) searchDHTsExceptIPFS(ctx context.Context, wait time.Duration) {
-	const closest = 20 // servers that store a record
-	bounded, cancel := context.WithTimeout(ctx, wait)
-	defer cancel()
-	f.askProviders(ctx, bounded, func(ctx context.Context, key mh.Multihash) iter.Seq[peer.AddrInfo] {
-		return f.desk.cfg.Node.FindProvidersWithin(ctx, key, closest, nil)
-	})
-	<-bounded.Done()
 }
 
 // startAskingPeers starts a goroutine for each peer that was not asked before. The goroutine asks whether the peer has an offer

@@ -2,9 +2,11 @@ package offer
 
 import (
 	"context"
+	"iter"
 	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/providers"
@@ -14,10 +16,20 @@ import (
 // a connection, so that earlier senders with that number can't use up askedMax or askParallel.
 const untestedMax = askParallel / 2
 
-// askProviders starts asking the providers of the code's number, for as long as ctx lasts. It returns at the latest when search ends.
-func (f *codeSearch) askProviders(ctx, search context.Context, find providers.Find) {
-	result := providers.Ask(search, providers.Search{Node: f.desk.cfg.Node, Find: find, Key: f.code.Key(), Ask: func(p peer.AddrInfo) bool {
-		if f.mustTest(p.ID) && !f.acceptsConnection(search, p) {
+// findProvidersOutsideIPFS searches for the key of a number, which the servers of the public IPFS DHT must not see.
+func (f *codeSearch) findProvidersOutsideIPFS(ctx context.Context, key multihash.Multihash) iter.Seq[peer.AddrInfo] {
+	const closest = 20 // servers that store a record
+	n := f.desk.cfg.Node
+	if n.HasIPFS() {
+		return n.FindProvidersWithin(ctx, key, closest, nil)
+	}
+	return n.FindProviders(ctx, key)
+}
+
+// askProviders starts asking the providers of the code's number, for as long as ctx lasts.
+func (f *codeSearch) askProviders(ctx context.Context, find providers.Find) {
+	result := providers.Ask(ctx, providers.Search{Node: f.desk.cfg.Node, Find: find, Key: f.code.Key(), Ask: func(p peer.AddrInfo) bool {
+		if f.mustTest(p.ID) && !f.acceptsConnection(ctx, p) {
 			return false
 		}
 		f.startAskingPeers(ctx, slices.Values([]peer.AddrInfo{p}), false)

@@ -20,7 +20,7 @@ const (
 )
 
 // problemGuessed is shown to the user when nobody can use the number of an offer any more.
-const problemGuessed = "too many wrong codes were tried: the code now works only for p2pshare itself, and not in browsers or for earlier versions"
+const problemGuessed = "too many wrong codes were tried: the code now works only in p2pshare, and not in a browser"
 
 // countTriesLeft returns how many more wrong codes p can try for the offer s. The argument byToken reports whether p knows
 // the token of the code.

@@ -79,10 +79,10 @@ func TestGuessesAreLimited(t *testing.T) {
 	})
 }
 
-// The number of a code is only announced in the public IPFS DHT if receivers with earlier versions may need it.
+// Strangers could try all numbers, so the public IPFS DHT gets only the key that also has the first word.
 func TestKeysInIPFS(t *testing.T) {
 	testset.Long(t, "takes much processor time")
-	for ipfs, want := range map[bool]int{false: 0, true: 1} {
+	for _, ipfs := range []bool{false, true} {
 		n, err := node.New(t.Context(), node.Config{IPFS: ipfs, NoMulticast: true})
 		if err != nil {
 			t.Fatal(err)
@@ -91,8 +91,8 @@ func TestKeysInIPFS(t *testing.T) {
 		d := openDesk(t, n)
 		o, code := makeOffer(t, d)
 		r := code.Rendezvous()
-		if first, later := d.findSentOffer(o.ID).listKeysInIPFS(); len(first) != 1 || len(later) != want || string(first[0]) != string(r.Key) || len(code.Number) != 4+2*want {
-			t.Errorf("with IPFS %t, the code %s has the keys %v and %v, want 1 and %d", ipfs, code, first, later, want)
+		if keys := d.findSentOffer(o.ID).listKeysInIPFS(); len(keys) != 1 || string(keys[0]) != string(r.Key) || len(code.Number) != 4 {
+			t.Errorf("with IPFS %t, the code %s has the keys %v, want four digits and only %v", ipfs, code, keys, r.Key)
 		}
 		for _, number := range []string{code.Number, code.ShortNumber(), r.Token("bob", n.ID())} {
 			if s, _, err := d.findOfferAndCheckAdmission(number, "bob"); err != nil || s.ID != o.ID {

@@ -2,7 +2,6 @@ package offer
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -19,10 +18,6 @@ const (
 	sizeMax = 3 * time.Second
 	// hashedEvery is the interval at which a waiting receiver learns how much the sender has hashed.
 	hashedEvery = time.Second
-	// unawareMax is how long a receiver of an earlier version waits for the items. Such a receiver gives up after itemsWait. The
-	// sender resets the stream shortly before that, and sends no error message, because saved web pages do not try again after
-	// one. The code still works.
-	unawareMax = itemsWait - 30*time.Second
 )
 
 // RecordHashed records how many bytes of an offer have been hashed.
@@ -98,10 +93,6 @@ func (d *Desk) OfferedItems(ctx context.Context, id string) ([]report.OfferItem,
 func (s *sentOffer) awaitFilesHashed(ctx context.Context, stream network.Stream, progress bool) (items []report.OfferItem, err error) {
 	tick := time.NewTicker(hashedEvery)
 	defer tick.Stop()
-	var late <-chan time.Time
-	if !progress {
-		late = time.After(unawareMax)
-	}
 	for last := (time.Time{}); ; {
 		changed := s.desk.Changed()
 		switch now := s.snapshotOffer(); {
@@ -119,8 +110,6 @@ func (s *sentOffer) awaitFilesHashed(ctx context.Context, stream network.Stream,
 		select {
 		case <-changed:
 		case <-tick.C:
-		case <-late:
-			return nil, errors.New("the files are still being hashed, and the receiver can't wait longer")
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}

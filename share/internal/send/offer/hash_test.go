@@ -1,7 +1,6 @@
 package offer
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"os"
@@ -12,7 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/nodetest"
@@ -21,8 +19,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// TestReceiversWaitForTheHashing checks that the stream of a receiver of an earlier version ends before its timeout
-// of ten minutes, while a newer receiver waits until the files are hashed. The lifetime of the offer begins then.
+// TestReceiversWaitForTheHashing checks that a receiver waits until the files are hashed, also for longer than its timeout.
+// The lifetime of the offer begins then.
 func TestReceiversWaitForTheHashing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := nodetest.New(t, 2)
@@ -39,27 +37,18 @@ func TestReceiversWaitForTheHashing(t *testing.T) {
 		if err := nodes[1].Connect(t.Context(), nodes[0].AddrInfo()); err != nil {
 			t.Fatal(err)
 		}
-		take := func(progress bool) (network.Stream, *bufio.Reader) {
-			s, err := nodes[1].Open(t.Context(), nodes[0].ID(), Protocol, node.OpenOptions{})
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := wire.WriteLine(s, message{Op: opTake, ID: o.ID, Progress: progress}); err != nil {
-				t.Fatal(err)
-			}
-			return s, wire.NewLineReader(s)
+		s, err := nodes[1].Open(t.Context(), nodes[0].ID(), Protocol, node.OpenOptions{})
+		if err != nil {
+			t.Fatal(err)
 		}
-		earlier, in := take(false)
-		defer earlier.Reset()
-		begun := time.Now()
-		if m, err := readMessage(in); err == nil || time.Since(begun) >= itemsWait {
-			t.Errorf("an earlier version gets %+v, %v after %s, want the end of the stream", m, err, time.Since(begun))
+		defer s.Reset()
+		if err := wire.WriteLine(s, message{Op: opTake, ID: o.ID, Progress: true}); err != nil {
+			t.Fatal(err)
 		}
-		newer, in := take(true)
-		defer newer.Reset()
+		in := wire.NewLineReader(s)
 		for begun := time.Now(); time.Since(begun) < 2*itemsWait; {
 			if m, err := readMessage(in); err != nil || m.Hashed == nil || *m.Hashed != 2 {
-				t.Fatalf("a newer version gets %+v, %v after %s", m, err, time.Since(begun))
+				t.Fatalf("the receiver gets %+v, %v after %s", m, err, time.Since(begun))
 			}
 		}
 		if ended, _ := ann.applyOfferDeadlines(time.Now()); len(ended) > 0 {

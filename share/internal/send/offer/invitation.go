@@ -12,9 +12,9 @@ import (
 // request.
 type invitation struct{ request }
 
-// Web pages and earlier versions mistake an invitation for an offer. They show invitationText, which tells the user
+// Web pages mistake an invitation for an offer. They show invitationText, which tells the user
 // how to join the folder.
-const invitationText = "This code is for syncing a folder, not for receiving files. To join, update p2pshare and run: p2pshare sync CODE"
+const invitationText = "This code is for syncing a folder, not for receiving files. To join, run: p2pshare sync CODE"
 
 // Redeem reports whether p has proved the code of the invitation with this ID to this folder, and then uses up the code.
 func (d *Desk) Redeem(id, folder string, p peer.ID) (admitted bool) {

@@ -98,7 +98,6 @@ func newHead(o report.Offer, alias string) *head {
 	}
 	h := &head{ID: o.ID, Alias: alias, Text: o.Text, Life: o.Expires.Sub(now).Seconds(), Count: o.Count, Size: o.Size, LinkedSize: o.LinkedSize}
 	if o.Receive {
-		h.Text = requestText
 		h.Receive = true
 		h.Count = 0
 		h.Size = 0

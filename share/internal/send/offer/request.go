@@ -34,9 +34,6 @@ const (
 	requestEach = 8
 )
 
-// requestText is the message of a request for receivers of earlier versions, which mistake it for an offer.
-const requestText = "This code is for sending files to this device, not for receiving any. To send files, open its link in a browser, or update p2pshare and run: p2pshare send FILE --to CODE"
-
 // applyReceiverState lets another peer use the code if t reports a final state before it has sent anything. This
 // also happens if a user has mistaken the code for that of an offer.
 func (r request) applyReceiverState(t *report.OfferTaker, state report.OfferState) report.OfferState {

@@ -41,11 +41,7 @@ type sentOffer struct {
 	Entries int  `json:"entries,omitempty"` // of a request: number of files and directories in the directories that were sent
 	Untold  bool `json:"untold,omitempty"`  // the sender has ended the sealed offer, and its holder may not know it
 
-	// HideNumber keeps the number of the code out of the public IPFS DHT, because the number has only four digits. Create sets it
-	// if this peer does not use that DHT yet. The holder of a sealed offer sets it if it does not accept the sender's longer
-	// code.
-	HideNumber bool `json:"hide_number,omitempty"`
-	TokenTries int  `json:"token_tries,omitempty"` // the part of Tries that was made by peers who knew the token
+	TokenTries int `json:"token_tries,omitempty"` // the part of Tries that was made by peers who knew the token
 
 	desk       *Desk
 	started    bool                   // Desk.Run has called kind.run
@@ -194,17 +190,12 @@ func NewID() string { return strings.ToLower(rand.Text()[:16]) }
 // If the field Hashing is set, the items have no IDs yet, and receivers wait until the caller has called SetItems.
 func (d *Desk) Create(o report.Offer, paths []string, keep bool) (report.Offer, error) {
 	s := d.newSentOffer(o, paths)
-	s.HideNumber = !d.cfg.Node.HasIPFS()
 	s.Keep = keep
 	s.setItems(o.Items)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for s.To == "" && (s.Code == "" || d.store.isCodeNumberTaken(s.parseCode())) { // receivers find an offer by its number
-		code := names.NewCode()
-		if !s.HideNumber {
-			code = code.AddDigits()
-		}
-		s.Code = code.String()
+		s.Code = names.NewCode().String()
 	}
 	return s.Offer, d.addSentOffer(s)
 }

@@ -107,7 +107,7 @@ func (s *sentOffer) summarizeListOf(p peer.ID) listSummary {
 	return listSummary{size: s.Size, tally: s.Tally}
 }
 
-// judgeReport returns the outcome for the receiver t after its report m. Browsers and earlier releases may send no tally.
+// judgeReport returns the outcome for the receiver t after its report m. Browsers may send no tally.
 func (s *sentOffer) judgeReport(t report.OfferTaker, m message) report.Tally {
 	listed := s.summarizeListOf(t.Peer).tally
 	picked := int64(m.Picked.Count)

@@ -75,7 +75,7 @@ func (d *Desk) watchSender(ctx, stopped context.Context, o report.Offer) (ended 
 		begun := time.Now()
 		last := attempt.Number > 1 && stopped.Err() != nil // ask once more after the stop, because the download may have failed because the offer has ended
 		state, err := d.awaitOfferEndAtSender(ctx, stopped, o.From, o.ID)
-		if err == nil || last || errors.Is(err, errRefused) { // a sender of an earlier version does not know this request
+		if err == nil || last || errors.Is(err, errRefused) {
 			return err == nil && state != report.OfferDelivered
 		}
 		if time.Since(begun) > watchAgainMax {

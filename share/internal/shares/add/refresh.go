@@ -49,9 +49,9 @@ func (a *addJob) describeOptions() catalog.HowAdded {
 	return how
 }
 
-// Refresh updates the share at path; see Library.Refresh of package share. With unlist, a new version is unlisted unless
+// Refresh updates the share at path; see Library.Refresh of package share. A new version is unlisted unless
 // the share is watched.
-func (ad *Adder) Refresh(ctx context.Context, path string, unlist bool) (s report.Share, changed bool, err error) {
+func (ad *Adder) Refresh(ctx context.Context, path string) (s report.Share, changed bool, err error) {
 	r, ok, err := ad.Catalog.ByPath(path)
 	if err == nil && !ok {
 		err = fmt.Errorf("%s: %w", names.Escape(path), report.ErrNotShared)
@@ -70,9 +70,9 @@ func (ad *Adder) Refresh(ctx context.Context, path string, unlist bool) (s repor
 		}
 		return r.Share, false, err
 	}
-	a, s, err := (&addJob{adder: ad, path: path, updatedKey: r.Key, seq: r.Seq, editedUnlisted: unlist && r.Watch == nil, options: o}).runWithRetries(ctx)
+	a, s, err := (&addJob{adder: ad, path: path, updatedKey: r.Key, seq: r.Seq, editedUnlisted: r.Watch == nil, options: o}).runWithRetries(ctx)
 	if errors.Is(err, catalog.ErrReplaced) { // the user has added the path again in the meantime, so begin with the new share
-		return ad.Refresh(ctx, path, unlist)
+		return ad.Refresh(ctx, path)
 	}
 	if err != nil || a.unchanged {
 		return s, false, err

@@ -25,14 +25,3 @@ func (s *Store) listPartsBeyond(id, other content.ID) iter.Seq2[catalog.Part, er
 		}
 	}
 }
-
-// CountBytesBeyond returns the size of the files of a replica that another replica lacks.
-func (s *Store) CountBytesBeyond(id, other content.ID) (bytes int64, _ error) {
-	for p, err := range s.listPartsBeyond(id, other) {
-		if err != nil {
-			return 0, err
-		}
-		bytes += p.Size
-	}
-	return bytes, nil
-}

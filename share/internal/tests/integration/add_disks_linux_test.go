@@ -46,7 +46,7 @@ func TestFolderIsRecognizedWithoutCreationTimes(t *testing.T) {
 	if _, err := l.Remove(t.Context(), inner.Path); err != nil {
 		t.Fatal(err)
 	}
-	if s, _, err := l.ShareAgain(t.Context(), dir); err != nil || s.Files != 1 {
+	if s, _, err := l.Refresh(t.Context(), dir); err != nil || s.Files != 1 {
 		t.Errorf("after the rename: %d files, %v; want only the beach", s.Files, err)
 	}
 
@@ -54,7 +54,7 @@ func TestFolderIsRecognizedWithoutCreationTimes(t *testing.T) {
 		t.Fatal(err)
 	}
 	sharetest.MakeFiles(t, dir, "unrelated/other.raw") // ext4 gives it the number of the deleted folder
-	if s, _, err := l.ShareAgain(t.Context(), dir); err != nil || s.Files != 1 {
+	if s, _, err := l.Refresh(t.Context(), dir); err != nil || s.Files != 1 {
 		t.Errorf("with an unrelated folder: %d files, %v; want its file", s.Files, err)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/tests/librarytest"
 	"github.com/p2pshare/p2pshare/share/internal/tests/peertest"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 func startAlone(t *testing.T) *librarytest.Peer {
@@ -45,7 +46,7 @@ func TestFolderLeavesOutWhatEndsSooner(t *testing.T) {
 		checkLeftOut(t, ann, dir, endingIn(time.Minute))
 		checkLeftOut(t, ann, dir, endingIn(2*time.Hour), "draft")
 		checkLeftOut(t, ann, dir, share.AddOptions{}, "draft")
-		if pin, err := ann.Lib.ShareForPin(t.Context(), dir, false); err != nil || pin.Files != 1 || pin.ProblemCount != 1 {
+		if pin, err := share.RecordsOf(ann.Lib).Make(t.Context(), report.Owner{Kind: report.OwnerPin}, dir, false, nil); err != nil || pin.Files != 1 || pin.ProblemCount != 1 {
 			t.Errorf("a pin of the folder is %+v, %v; want it without the draft", pin, err)
 		}
 
@@ -143,7 +144,7 @@ func TestPinGivesWhatIsRestrictedLaterOnlyToMembers(t *testing.T) {
 				ann, _ := librarytest.StartWith(t, node.Config{NoDHT: true}, group)
 				letter := ann.Write(t, "docs/letter", []byte("letter"))
 				dir := filepath.Dir(ann.Write(t, "docs/menu", []byte("menu")))
-				pin, err := ann.Lib.ShareForPin(t.Context(), dir, false)
+				pin, err := share.RecordsOf(ann.Lib).Make(t.Context(), report.Owner{Kind: report.OwnerPin}, dir, false, nil)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -151,7 +152,7 @@ func TestPinGivesWhatIsRestrictedLaterOnlyToMembers(t *testing.T) {
 					if _, err := ann.Lib.Hold(t.Context(), pin.ID, share.HoldOptions{Kind: share.KindDir}); err != nil {
 						t.Fatal(err)
 					}
-					if _, err := ann.Lib.EndPinShare(t.Context(), dir); err != nil {
+					if err := share.RecordsOf(ann.Lib).End(report.Owner{Kind: report.OwnerPin}, dir); err != nil {
 						t.Fatal(err)
 					}
 				}

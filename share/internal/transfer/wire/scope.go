@@ -17,7 +17,7 @@ type Scope struct {
 	Unlisted bool   `json:"unlisted,omitempty"`
 	To       string `json:"to,omitempty"`
 	// Area is set if the share stays in some local networks: areaHere or areaElsewhere. LANOnly is then true as well,
-	// because earlier versions know only that field.
+	// so that a peer that knows only that field stays within the limit.
 	Area string `json:"area,omitempty"`
 	// Asker is the IP address of the asker in that network, if the sender knows it.
 	Asker string `json:"asker,omitempty"`

@@ -2,31 +2,16 @@ package members
 
 import "slices"
 
-// The abilities of this release, by their names in the protocol. The first release has none.
-const (
-	canPassFields  = "unknown_fields" // see messages.FindUnknownFields
-	CanReadNeeds   = "needs"          // see Change.Needs
-	CanManyChanges = "many_changes"   // accepts more than FirstChangesMax changes of the members
-	CanManyRuns    = "many_runs"      // accepts more than FirstRunsMax runs
-	CanParts       = "index_parts"    // see index.Parts
-	CanVerify      = "verify"         // answers messages.OpVerify
-	CanMarks       = "marks"          // refuses a request whose messages.Summary.Mark it sees
-	CanLeftOut     = "left_out"       // answers messages.OpLeftOut
-	CanVersions    = "versions"       // answers messages.OpVersions
-	CanSettle      = "settle"         // answers messages.OpSettle
-	CanApply       = "apply"          // answers messages.OpApply, and answers messages.OpSettle even if files keep changing
-)
+// Abilities has the names that a device sends in its greeting. Each device of a folder must have all of them. The page
+// protocols-sync.md of the manual says what they mean.
+var Abilities = []string{
+	"unknown_fields", "needs", "many_changes", "many_runs", "index_parts", "verify", "marks", "left_out", "versions", "settle", "apply",
+}
 
-// Abilities lists all that this release can do.
-var Abilities = []string{canPassFields, CanReadNeeds, CanManyChanges, CanManyRuns, CanParts, CanVerify, CanMarks, CanLeftOut, CanVersions, CanSettle, CanApply}
+const abilitiesMax = 64 // in one list
 
-const (
-	// FirstChangesMax and FirstRunsMax are the limits of the first release.
-	FirstChangesMax = 1024
-	FirstRunsMax    = 200_000
-
-	abilitiesMax = 64 // in one list
-)
+// IsOutdated reports whether a device with these abilities needs an update of p2pshare.
+func IsOutdated(can []string) bool { return !HasAll(can, Abilities) }
 
 // HasAll reports whether can has each ability in needs.
 func HasAll(can, needs []string) bool {
@@ -37,6 +22,3 @@ func HasAll(can, needs []string) bool {
 func IsValidAbilityList(list []string) bool {
 	return len(list) <= abilitiesMax && !slices.ContainsFunc(list, func(name string) bool { return len(name) > NameBytesMax })
 }
-
-// FitsFirstRelease reports whether the first release would accept one more device, and then the removal of each device.
-func (m Set) FitsFirstRelease() bool { return len(m.Changes)+len(m.ByPeer)+2 <= FirstChangesMax }

@@ -101,8 +101,7 @@ type Summary struct {
 
 	Got index.Known `json:"-"` // in OpPull: see index.Parts; it has lines of its own, which count only for this message
 
-	IDs      []content.ID `json:"ids,omitempty"`      // in OpHas; in its answer: those that the device has
-	Withheld []content.ID `json:"withheld,omitempty"` // in that answer, from 0.4.0: those that it has only in excluded files
+	IDs []content.ID `json:"ids,omitempty"` // in OpHas; in its answer: those that the device has
 
 	Path   names.Path `json:"path,omitempty"`   // in OpVersions
 	Copies []Copy     `json:"copies,omitempty"` // in its answer: the newest CopiesMax

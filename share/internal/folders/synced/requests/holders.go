@@ -3,7 +3,6 @@ package requests
 import (
 	"context"
 	"errors"
-	"io"
 	"maps"
 	"slices"
 	"time"
@@ -15,7 +14,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/index"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/messages"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/state"
-	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -62,15 +60,11 @@ func findHolders(ctx context.Context, h synced.Handle, files synced.Files) (hold
 func askToVerify(ctx context.Context, h synced.Handle, device peer.ID, files synced.Files) (verified synced.Files, apart bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, verifyMin+time.Duration(sumSizes(files)/verifyBytesPerSecond)*time.Second)
 	defer cancel()
-	verified, apart, err = h.AskToVerify(ctx, device, files)
-	if errors.Is(err, messages.ErrOutdated) {
-		return verifyByDownload(ctx, h, device, files), false, nil
-	}
-	return verified, apart, err
+	return h.AskToVerify(ctx, device, files)
 }
 
-// confirmCopy is called when a file has left its path here. If no mark has shown that the holder has other files, because of its release
-// or a full disk, it must verify the first such file once more.
+// confirmCopy is called when a file has left its path here. If no mark has shown that the holder has other files, because of a full
+// disk, it must verify the first such file once more.
 func (d *holder) confirmCopy(ctx context.Context, h synced.Handle, p names.Path, v index.Version) error {
 	if !d.apart && !d.doubted {
 		verified, _, _ := askToVerify(ctx, h, d.Peer, synced.Files{p: v}) // after an error, it has verified nothing
@@ -81,41 +75,6 @@ func (d *holder) confirmCopy(ctx context.Context, h synced.Handle, p names.Path,
 		return errOnlyHere
 	}
 	return nil
-}
-
-// verifyByDownload returns the files that a device of an earlier release sends whole. Such a device does not say at which path it has a
-// content. So equal files are left out: it may have only one of them, which a user may delete.
-func verifyByDownload(ctx context.Context, h synced.Handle, device peer.ID, files synced.Files) synced.Files {
-	paths := map[content.ID]int{}
-	for _, v := range files {
-		paths[v.ID] = 0
-	}
-	h.Read(func(s *state.Folder) { // after an error, no content has exactly one path
-		for _, v := range s.All() {
-			if n, asked := paths[v.ID]; asked {
-				paths[v.ID] = n + 1
-			}
-		}
-	})
-	present := askWhichArePresent(ctx, h, device, slices.Collect(maps.Keys(paths)))
-	verified := synced.Files{}
-	sources := h.Syncer.Engine.NewSourceSet(report.NewMeter(nil, report.PhaseFetching), fetch.SourceOptions{
-		Private:       true,
-		Audience:      fetch.Audience{IsScoped: true},
-		SkipsOwnFiles: true,
-	})
-	defer sources.Close()
-	sources.TryPeer(ctx, peer.AddrInfo{ID: device})
-	for p, v := range files {
-		if paths[v.ID] != 1 || !slices.Contains(present, v.ID) {
-			continue
-		}
-		download := &fetch.Fetch{Sources: sources, Meter: sources.Meter, ID: v.ID, Size: v.Size, Sink: &fetch.OrderedSink{Out: io.Discard}, Window: fetch.OrderedWindow}
-		if _, err := download.Run(ctx); err == nil {
-			verified[p] = v
-		}
-	}
-	return verified
 }
 
 // askWhichArePresent returns the contents that a device can send by its records, as far as it answers.

@@ -12,13 +12,12 @@ import (
 )
 
 // Settle exchanges the changes that the folder has now, and reports its progress meanwhile; see share.Library.SettleSync.
-// countSent returns how many bytes this peer has uploaded so far.
-func Settle(ctx context.Context, s *synced.Syncer, dir string, since time.Time, countSent func() int64, o SyncOptions) (folder report.Synced, err error) {
+func Settle(ctx context.Context, s *synced.Syncer, dir string, since time.Time, o SyncOptions) (folder report.Synced, err error) {
 	dir = s.Catalog.ReadRealPath(dir)
 	settled := make(chan struct{})
 	go func() {
 		defer close(settled)
-		folder, err = s.Settle(ctx, dir, cmp.Or(since, time.Now()), countSent)
+		folder, err = s.Settle(ctx, dir, cmp.Or(since, time.Now()))
 	}()
 
 	for {
