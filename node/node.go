@@ -176,7 +176,7 @@ type Config struct {
 	// private key. Listen is then ignored, and Role does not change the host. Close closes it.
 	Host host.Host
 
-	// Machine is a simulated computer for tests. Nil: the real one. It is for p2pshare itself, and may change.
+	// Machine is a simulated computer for tests. Nil: the real one.
 	Machine Machine
 
 	// Log receives messages for operators. Nil: none.
@@ -280,6 +280,9 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 
 	if cfg.Dir != "" {
 		n.home, err = home.Open(cfg.Dir)
+		if err == nil {
+			err = n.home.RaiseFormat()
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -23,6 +23,9 @@ func RepairCatalog(dir string) (r CatalogRepaired, err error) {
 	if err != nil {
 		return r, err
 	}
-	r, err = catalog.Repair(path)
+	err = home.RaiseFormat()
+	if err == nil {
+		r, err = catalog.Repair(path)
+	}
 	return r, errors.Join(err, home.Close())
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
 	"mime/multipart"
 	"net/http"
@@ -22,7 +21,6 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/links"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node/testset"
-	"github.com/p2pshare/p2pshare/share"
 )
 
 // startLink serves a link of p on loopback until stop is called.
@@ -215,38 +213,6 @@ func TestLinkReceivesUnderItsLimits(t *testing.T) {
 	files, err := os.ReadDir(dir)
 	if err != nil || len(files) != 2 || files[0].Name() != "x (2).txt" {
 		t.Errorf("the directory holds %v, %v", files, err)
-	}
-}
-
-// TestWhatWasSharedForALinkEndsAfterACrash checks that the shares that an earlier release has created for links end after a crash.
-// Shares that the user has created since then stay.
-func TestWhatWasSharedForALinkEndsAfterACrash(t *testing.T) {
-	p := startRunning(t)
-	forLink := filepath.Join(p.dir, "for the link.txt")
-	since := filepath.Join(p.dir, "since.txt")
-	for _, path := range []string{forLink, since} {
-		if err := os.WriteFile(path, []byte(path), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := p.lib.Add(t.Context(), path, share.AddOptions{Scope: share.Scope{To: p.node.ID()}}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := os.WriteFile(filepath.Join(p.home, links.LinkSharesName), fmt.Appendf(nil, "[%q,%q]", forLink, since), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := p.lib.Add(t.Context(), since, share.AddOptions{}); err != nil {
-		t.Fatal(err)
-	}
-	links.New(p.server.links.Cfg) // simulates a restart after a crash, in which no share was ended
-	if here, err := p.lib.Lookup(forLink); len(here) != 0 {
-		t.Errorf("what was shared for a link is shared still: %+v, %v", here, err)
-	}
-	if here, err := p.lib.Lookup(since); err != nil || len(here) != 1 {
-		t.Errorf("what was shared since is %+v, %v", here, err)
-	}
-	if _, err := os.Stat(filepath.Join(p.home, links.LinkSharesName)); err == nil {
-		t.Error("it is remembered still")
 	}
 }
 

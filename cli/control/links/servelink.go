@@ -4,8 +4,6 @@
 //
 // Begin reading at Server.Routes. servedlink.go has the page of a link and its access checks, programs.go
 // serves curl and WebDAV, and linkloads.go finds out who has downloaded all of an offer.
-//
-// It is for p2pshare itself, and may change.
 package links
 
 import (
@@ -72,7 +70,6 @@ type Server struct {
 // New returns a server.
 func New(cfg Config) *Server {
 	s := &Server{Cfg: cfg, ended: make(chan *servedLink, LinksMax)}
-	s.endOldLinkShares()
 	return s
 }
 
@@ -120,7 +117,7 @@ type ServeLinkRequest struct {
 	What string `json:"what"`
 	// Absolute path of the local file or directory that the text in "what" may refer to. It is served unless
 	// this text is the name of a share. It is shared until the link ends.
-	Path string `json:"path,omitempty" older:"omit"`
+	Path string `json:"path,omitempty"`
 
 	Literal      bool     `json:"literal,omitempty"`       // true: treat the requested text as a name, even if it looks like an ID, a link or a path
 	Peers        []string `json:"peers,omitempty"`         // addresses of peers to ask first: IP:PORT, HOST:PORT or a full multiaddr
@@ -133,7 +130,7 @@ type ServeLinkRequest struct {
 	Detached     bool     `json:"detached,omitempty"`      // true: serve the link even if the connection closes
 	// URL of the web page that opens the file in any browser; empty: the one in the settings of this peer, if
 	// there is one
-	WebPage string `json:"web_page,omitempty" older:"omit"`
+	WebPage string `json:"web_page,omitempty"`
 }
 
 // ServingLink describes a link that is served to browsers. It is the first event of POST /serve-link, and one

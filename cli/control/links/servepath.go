@@ -4,35 +4,15 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
-	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/report"
 )
-
-// LinkSharesName is the file in the data directory in which release 0.3.0 and earlier ones have listed the paths that they
-// shared only for links, as a JSON array.
-const LinkSharesName = "links.json"
-
-// endOldLinkShares ends the shares that such a release has left behind when it was killed.
-func (s *Server) endOldLinkShares() {
-	file := filepath.Join(s.Cfg.Home, LinkSharesName)
-	paths, err := osfile.LoadJSON[[]string](file, api.BodyMax)
-	if err != nil {
-		return // the shares remain, but only this peer has access to them
-	}
-	for _, path := range paths {
-		share.RecordsOf(s.Cfg.Contents.Library).EndEarlierShare(path)
-	}
-	os.Remove(file)
-}
 
 // linkedPath is the local file or directory of a link. It is the link's own record if the user has named a path, and otherwise
 // the share that the user has named.

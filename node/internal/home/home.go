@@ -21,8 +21,8 @@ import (
 )
 
 // Format is the version of the data directory that this program reads and writes. It increases when an older
-// program would misread the data of a newer one.
-const Format = 1
+// program would misread the data of a newer one. Format 2 has no records in the forms of earlier releases; see share/migrate.go.
+const Format = 2
 
 const (
 	formatFile = "format" // the version as a decimal number and a line feed
@@ -119,6 +119,25 @@ func (h *Home) writePIDAndFormat() error {
 		return err
 	}
 	if err := osfile.WriteFile(filepath.Join(h.dir, formatFile), fmt.Appendf(nil, "%d\n", Format)); err != nil {
+		return explainUnusableHome(h.dir, err)
+	}
+	return nil
+}
+
+// RaiseFormat keeps programs with an earlier format out of the directory from now on. It overwrites the number in place, which
+// needs no free space, and which a crash can't leave half done.
+func (h *Home) RaiseFormat() error {
+	format, err := readAndCheckFormat(h.dir)
+	if err != nil || format == Format {
+		return err
+	}
+
+	f, err := osfile.OpenFile(filepath.Join(h.dir, formatFile), os.O_WRONLY, 0)
+	if err != nil {
+		return explainUnusableHome(h.dir, err)
+	}
+	_, err = fmt.Fprintf(f, "%d\n", Format)
+	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return explainUnusableHome(h.dir, err)
 	}
 	return nil

@@ -31,8 +31,8 @@ func TestOpenMakesANewHome(t *testing.T) {
 	if h.Dir() != dir {
 		t.Errorf("Dir = %q, want %q", h.Dir(), dir)
 	}
-	if data, err := os.ReadFile(filepath.Join(dir, "format")); err != nil || string(data) != "1\n" {
-		t.Errorf("format holds %q, %v, want \"1\\n\"", data, err)
+	if data, err := os.ReadFile(filepath.Join(dir, "format")); err != nil || string(data) != "2\n" {
+		t.Errorf("format holds %q, %v, want \"2\\n\"", data, err)
 	}
 	if got := readPID(filepath.Join(dir, "lock")); got != os.Getpid() {
 		t.Errorf("lock names process %d, want %d", got, os.Getpid())
@@ -133,7 +133,7 @@ func TestOpenTakesAPreparedStore(t *testing.T) {
 
 func TestOpenRefusesAndLeavesAlone(t *testing.T) {
 	for _, test := range []struct{ name, file, data, want string }{
-		{"a newer format", "format", "2\n", "has format 2, this p2pshare knows up to 1: upgrade p2pshare"},
+		{"a newer format", "format", "3\n", "has format 3, this p2pshare knows up to 2: upgrade p2pshare"},
 		{"a format that is no number", "format", "one\n", "does not hold a version number"},
 		{"an empty format", "format", "", "does not hold a version number"},
 		{"a negative format", "format", "-1\n", "does not hold a version number"},
@@ -265,5 +265,29 @@ func TestPIDBesideTheLock(t *testing.T) {
 	}
 	if err := writePID(lock, ""); err != nil || readPID(lock) != 0 {
 		t.Errorf("writePID of none = %v, then readPID = %d, want 0", err, readPID(lock))
+	}
+}
+
+// Commands such as stop open the directory only to see whether it is in use, and must not lock an earlier release out.
+func TestOnlyRaiseFormatChangesTheFormat(t *testing.T) {
+	dir := t.TempDir()
+	file := filepath.Join(dir, formatFile)
+	if err := os.WriteFile(file, []byte("1\r\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	h, err := Open(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer h.Close()
+
+	if format, err := readAndCheckFormat(dir); format != 1 {
+		t.Errorf("after Open, the format is %d, %v, want 1", format, err)
+	}
+	if err := h.RaiseFormat(); err != nil {
+		t.Fatal(err)
+	}
+	if format, err := readAndCheckFormat(dir); format != Format {
+		t.Errorf("after RaiseFormat, the format is %d, %v, want %d", format, err, Format)
 	}
 }

@@ -54,7 +54,7 @@ var lostWith = map[string]string{
 	share.ActivityFile:    "past transfers and messages may be missing from the activity list",
 	jobs.TransfersName:    "background downloads have to be started again",
 	links.OfferLinksName:  "links for browsers from before the last start have ended",
-	links.LinkSharesName:  "files of ended links may still be listed as shared with this device",
+	"links.json":          "files of ended links may still be listed as shared with this device",
 	access.SessionsName:   "browsers have to log in again",
 	aliases.FileName:      "devices have no names until they are online again",
 	LabelsFile:            "blocked devices are listed without their names",

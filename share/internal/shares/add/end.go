@@ -120,12 +120,10 @@ func (ad *Adder) EndOwned(owner report.Owner, path string) error {
 }
 
 // EndEarlierShare removes a share that an earlier release has made for an offer or a link, unless the user has added the path since.
-func (ad *Adder) EndEarlierShare(path string) {
+func (ad *Adder) EndEarlierShare(path string) error {
 	r, _, err := ad.Catalog.ByPath(path)
 	if err == nil && r.Own && r.Kept {
 		_, err = ad.Publisher.Retire(r, func() error { return ad.Remove(r.Key) })
 	}
-	if err != nil {
-		ad.Log.Warn("ending a share of an earlier release failed", "path", path, "err", err)
-	}
+	return err
 }

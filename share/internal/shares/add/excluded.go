@@ -63,14 +63,10 @@ func (ad *Adder) loadInherited(r catalog.Record) ([]catalog.Exclusion, error) {
 }
 
 func listInheritedInRecord(r catalog.Record) []catalog.Exclusion {
-	how := r.HowAdded()
-	switch {
-	case how == nil:
-		return nil
-	case len(how.ExcludedByShare) > 0:
-		return []catalog.Exclusion{{Dir: r.Path, Patterns: how.ExcludedByShare}}
+	if how := r.HowAdded(); how != nil {
+		return how.Inherited
 	}
-	return how.Inherited
+	return nil
 }
 
 // FindOwnExclusion returns what the shares of the place dir exclude, or what its last ones have excluded.
@@ -141,7 +137,6 @@ func (a *addJob) hasRecordedWalk(how *catalog.HowAdded) bool {
 func (a *addJob) recordWalk(how *catalog.HowAdded) {
 	how.Places = a.places
 	how.Inherited, _ = a.splitInherited()
-	how.ExcludedByShare = nil
 	how.Links = a.listLinksToRecord()
 }
 

@@ -89,9 +89,7 @@ func (ad *Adder) addInherited(r catalog.Record, e catalog.Exclusion) error {
 	}
 
 	return ad.Catalog.Amend(r.Key, func(now *catalog.Record) {
-		how := now.HowAdded()
-		how.Inherited = merge(*now)
-		how.ExcludedByShare = nil
+		now.HowAdded().Inherited = merge(*now)
 	})
 }
 

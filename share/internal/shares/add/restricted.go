@@ -306,7 +306,7 @@ func (a *addJob) findPathRestriction(path string) (*restrictedError, error) {
 // restrictionOfEntry returns the restriction that path has inside a shared directory, or nil.
 func (a *addJob) restrictionOfEntry(path string) (*catalog.Restriction, error) {
 	ad := a.adder
-	recorded, err := ad.Access.RecordedRestriction(path)
+	recorded, err := ad.Catalog.RestrictionAt(path)
 	if err != nil || (recorded == nil && !ad.Catalog.MayHaveLimitedShare()) {
 		return nil, err
 	}

@@ -78,7 +78,7 @@ func (a *addJob) findSavedDownload(path string, id content.ID) (*catalog.Restric
 	}
 	for _, form := range spelling.Read(path) {
 		for _, place := range slices.AppendSeq([]string{form}, parentDirs(form)) {
-			r, err := a.adder.Access.RecordedRestriction(place)
+			r, err := a.adder.Catalog.RestrictionAt(place)
 			if err != nil || (r != nil && r.Cause != catalog.CauseUser) {
 				return r, err
 			}

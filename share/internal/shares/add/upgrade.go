@@ -34,7 +34,7 @@ func (a *addJob) wasLeftOutBeforeUpgrade(path string) bool {
 // keepLeftOut records that only a command may add the entry at path to a share.
 func (a *addJob) keepLeftOut(path string, scope report.Scope) (*catalog.Restriction, error) {
 	r := catalog.Restriction{Scope: scope, Cause: catalog.CauseLeftOut}
-	earlier, err := a.adder.Access.RecordedRestriction(path)
+	earlier, err := a.adder.Catalog.RestrictionAt(path)
 	if err != nil || (earlier != nil && a.leavesOut(path, *earlier)) {
 		return earlier, err
 	}

@@ -16,7 +16,7 @@
 //   - The shares of a closed network are held back in any other: EnterNetwork.
 //   - A restriction outlives its share. The catalog remembers it by its path, until the
 //     owner adds the file again: Rules.KeepRestriction.
-//   - A restriction holds under each spelling of its path. Shares of earlier releases that ignore one are suspended: suspend.go.
+//   - A restriction holds under each spelling of its path. Shares of earlier releases that ignore one are suspended: migrate.go.
 //   - A directory goes whole, with two exceptions: Folder.LeavesOut.
 //   - A download or a pin withholds the entries that the user has restricted: Rules.DropWithheld in inner.go.
 //   - The peers that download one share may learn of each other, but not of those of another: Rules.FindSwarm.

@@ -208,7 +208,7 @@ func (ru *Rules) RestrictPath(path string, r catalog.Restriction, ids []content.
 func (ru *Rules) RestrictPaths(paths []string, r catalog.Restriction, ids []content.ID) error {
 	byResult := map[catalog.Restriction][]string{}
 	for _, path := range paths {
-		earlier, err := ru.RecordedRestriction(path)
+		earlier, err := ru.Catalog.RestrictionAt(path)
 		if err != nil {
 			return err
 		}

@@ -49,22 +49,3 @@ func (ru *Rules) RestrictionOfShare(r catalog.Record) catalog.Restriction {
 	r.Scope = ru.PresentScope(r.Share)
 	return catalog.Restriction{Scope: *r.ScopeOfCopies(), Cause: cause}
 }
-
-// RecordedRestriction returns the restriction that the catalog has for a path apart from any share, or nil.
-func (ru *Rules) RecordedRestriction(path string) (*catalog.Restriction, error) {
-	r, err := ru.Catalog.RestrictionAt(path)
-	return ru.completeCause(r), err
-}
-
-// completeCause gives a cause to a restriction of release 0.3.0 or earlier. r may be nil.
-func (ru *Rules) completeCause(r *catalog.Restriction) *catalog.Restriction {
-	if r == nil || r.Cause != catalog.CauseUnknown {
-		return r
-	}
-	// Earlier releases recorded an area only for downloads.
-	r.Cause = catalog.CauseUser
-	if ru.IsPrivate(r.Scope) || !r.Bounds.Area.IsZero() {
-		r.Cause = catalog.CauseDownload
-	}
-	return r
-}

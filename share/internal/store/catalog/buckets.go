@@ -72,48 +72,32 @@ func deleteKeys(b *bbolt.Bucket, keys [][]byte) error {
 	return nil
 }
 
-// putCounted stores an entry, and counts a new one in the bucket's sequence number, because bbolt can't count entries cheaply.
-// Releases up to 0.5.0 evict entries by that number, so it must be right also in buckets that have no limit now.
-func putCounted(b *bbolt.Bucket, key, value []byte) error {
-	if b.Get(key) == nil {
-		if err := b.SetSequence(b.Sequence() + 1); err != nil {
-			return err
-		}
-	}
-	return b.Put(key, value)
-}
-
-// deleteCounted deletes an entry of putCounted.
-func deleteCounted(b *bbolt.Bucket, key []byte) error {
-	if b.Get(key) == nil {
-		return nil
-	}
-	if err := b.Delete(key); err != nil {
-		return err
-	}
-	return b.SetSequence(b.Sequence() - 1)
-}
-
-// putEvictingRandom is putCounted for a cache with at most max entries. If the bucket is full, it first deletes the
-// entry with the next key. The keys are hashes, so that is a random entry.
-func putEvictingRandom(b *bbolt.Bucket, key, value []byte, max uint64) error {
-	if b.Get(key) == nil && b.Sequence() >= max {
+// putEvictingRandom stores an entry of a cache with at most max entries. If the bucket is full, it first deletes the entry with
+// the next key. The keys are hashes, so that is a random entry. The bucket's sequence number counts the entries, because bbolt
+// can't do that cheaply.
+func putEvictingRandom(b *bbolt.Bucket, key, value []byte, max uint64) (err error) {
+	switch {
+	case b.Get(key) != nil:
+	case b.Sequence() < max:
+		_, err = b.NextSequence()
+	default:
 		cursor := b.Cursor()
 		k, _ := cursor.Seek(key)
 		if k == nil {
 			k, _ = cursor.First()
 		}
-		if err := deleteCounted(b, k); err != nil {
-			return err
-		}
+		err = b.Delete(k)
 	}
-	return putCounted(b, key, value)
+	if err != nil {
+		return err
+	}
+	return b.Put(key, value)
 }
 
 // manyKeysBatch is the number of entries that putMany writes in one transaction, which keeps their pages in memory.
 const manyKeysBatch = 20 * BatchMax
 
-// putMany is putCounted for any number of keys, in a bucket that it creates if necessary. newValue gets the present value of a
+// putMany stores any number of keys, in a bucket that it creates if necessary. newValue gets the present value of a
 // key, or nil. putMany sorts the keys, because bbolt splits pages only at the end of a transaction, so that inserting in random
 // order takes quadratic time.
 func (c *Catalog) putMany(bucket []byte, keys [][]byte, newValue func(key, old []byte) ([]byte, error)) error {
@@ -129,7 +113,7 @@ func (c *Catalog) putMany(bucket []byte, keys [][]byte, newValue func(key, old [
 				old := b.Get(key)
 				value, err := newValue(key, old)
 				if err == nil && !bytes.Equal(value, old) {
-					err = putCounted(b, key, value)
+					err = b.Put(key, value)
 				}
 				if err != nil {
 					return err

@@ -42,7 +42,7 @@ import (
 //
 // In addition there are the buckets of Replicas (replicarecords.go, replicas.go) and of followed directories
 // (followed.go), and buckets that are created when they are first written (seen.go, saved.go, records.go,
-// restricted.go, network.go, spellings.go).
+// restricted.go, network.go, spellings.go, migrate.go).
 //
 // A share is added in stages: first its record with the stage "adding", then its files in batches. The last
 // transaction sets the stage to "live", and sets the stage of the previous share at the same path to
@@ -106,15 +106,15 @@ func Open(path string) (_ *Catalog, err error) {
 	c := &Catalog{db: shared, Replicas: Replicas{shared}, Spellings: spelling.NewIndex(), commits: commits{turn: make(chan struct{}, 1)}}
 	c.AsAnnounced = func(r Record) Record { return r }
 	err = c.db.Update(func(tx *bbolt.Tx) error {
+		isNew := tx.Bucket(bucketShares) == nil
 		for _, name := range [][]byte{bucketShares, bucketPaths, bucketNames, bucketIDs, bucketFiles, bucketContents, bucketOutboards, bucketInodes, bucketOwned,
 			bucketReplicas, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketOwners, bucketOwnerNotes, bucketFollowed, bucketFollowedFiles, bucketSpellings} {
 			if _, err := tx.CreateBucketIfNotExists(name); err != nil {
 				return err
 			}
 		}
-		c.db.facts.hasComparedSpellings.Store(hasOnlyOwnWrites(tx))
 		return errors.Join(buildIndexIfMissing(tx, bucketWords, indexWords), buildIndexIfMissing(tx, bucketListed, indexAudiencesAndWords),
-			buildIndexIfMissing(tx, bucketUnlisted, unlistDownload))
+			beginMigration(tx, isNew))
 	})
 	var paths []string
 	var misplaced []listingAt
@@ -126,9 +126,6 @@ func Open(path string) (_ *Catalog, err error) {
 	}
 	if err == nil {
 		err = c.loadSpellings(paths)
-	}
-	if err == nil {
-		err = c.markUnsyncedForReread()
 	}
 	if err == nil {
 		err = c.deleteOrphanListings(ListingDir(filepath.Dir(path)))
@@ -201,20 +198,16 @@ func checkNotTruncated(path string) error {
 func (c *Catalog) Close() error { return c.db.Close() }
 
 // deleteUnfinishedShares deletes the shares that a crash has left partly added, partly removed or passed on, and the
-// records of links. It converts the pins of earlier releases. It also returns the paths of all records, and the
+// records of links. It also returns the paths of all records, and the
 // listings whose recorded path is not in the directory dir.
 func (c *Catalog) deleteUnfinishedShares(dir string) (paths []string, misplaced []listingAt, err error) {
 	var stale []Key
-	var earlierPins []Record
 	err = c.db.View(func(tx *bbolt.Tx) error {
 		return tx.Bucket(bucketShares).ForEach(func(k, v []byte) error {
 			r, err := decodeShare(k, v)
 			paths = append(paths, r.Path)
 			isUnfinished := !r.isComplete() && r.Stage != StageSynced
 			endsWithProcess := r.PassedOn || r.Owner.Kind == report.OwnerLink
-			if err == nil && isEarlierPin(r) {
-				earlierPins = append(earlierPins, r)
-			}
 			if err == nil && (isUnfinished || endsWithProcess) {
 				stale = append(stale, r.Key)
 			} else if err == nil && r.Kind == names.KindDir {
@@ -227,9 +220,6 @@ func (c *Catalog) deleteUnfinishedShares(dir string) (paths []string, misplaced 
 		if failed := disk.NoSpace(c.Remove(key)); !errors.Is(failed, report.ErrNoSpace) { // otherwise the next start removes it
 			err = errors.Join(err, failed)
 		}
-	}
-	for _, r := range earlierPins {
-		err = errors.Join(err, c.convertEarlierPin(r))
 	}
 	return paths, misplaced, err
 }
@@ -307,10 +297,7 @@ func (d database) Update(fn func(*bbolt.Tx) error) error {
 			// for a small file. bbolt does not notice that a file is small, because it looks at the size of
 			// the memory map.
 			d.AllocSize = int(min(max(tx.Size(), 32<<10), 16<<20))
-			if err := fn(tx); err != nil {
-				return err
-			}
-			return d.markOwnWrite(tx)
+			return fn(tx)
 		})
 	})
 }

@@ -475,6 +475,9 @@ func TestSharesOfEarlierVersionsAreReadAgain(t *testing.T) {
 	}
 	for range 2 {
 		c, err = Open(path)
+		if err == nil {
+			err = c.MigrateUnsynced()
+		}
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -13,7 +13,7 @@ func (c *Catalog) PutFarCommand(id string) error {
 		if err != nil {
 			return err
 		}
-		return putCounted(b, []byte(id), []byte{1})
+		return b.Put([]byte(id), []byte{1})
 	})
 }
 

@@ -131,33 +131,6 @@ func (rs Replicas) IsDamaged(replica content.ID, kind names.Kind, damaged []cont
 
 func compareIDs(a, b content.ID) int { return bytes.Compare(a[:], b[:]) }
 
-// bucketUnsynced contains the keys of shares whose files may not be completely on the disk. Only earlier
-// versions wrote it.
-var bucketUnsynced = []byte("unsynced")
-
-// markUnsyncedForReread marks the files of the shares in bucketUnsynced to be read again before they are served, and
-// deletes the bucket.
-func (c *Catalog) markUnsyncedForReread() error {
-	var keys []Key
-	err := c.db.View(func(tx *bbolt.Tx) error {
-		b := tx.Bucket(bucketUnsynced)
-		if b == nil {
-			return nil
-		}
-		return b.ForEach(func(k, _ []byte) error {
-			keys = append(keys, Key(binary.BigEndian.Uint64(k)))
-			return nil
-		})
-	})
-	for _, key := range keys {
-		err = errors.Join(err, c.markFilesForReread(key))
-	}
-	if err != nil || len(keys) == 0 {
-		return err
-	}
-	return c.db.Update(func(tx *bbolt.Tx) error { return tx.DeleteBucket(bucketUnsynced) })
-}
-
 // UpdateSavedFiles updates the file records of a share that was downloaded again to the same path. The new records are in
 // files. If key is not 0, it identifies a temporary share with further new records, which UpdateSavedFiles removes at the
 // end.

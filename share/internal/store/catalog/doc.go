@@ -4,6 +4,6 @@
 // does not depend on their number. The package reads no shared files, and does not decide which peers may see
 // a share.
 //
-// Begin with catalog.go, which describes the buckets, and with [Record], which is one share. Catalogs of
-// earlier versions can still be opened.
+// Begin with catalog.go, which describes the buckets, and with [Record], which is one share. migrate.go
+// converts the catalogs of earlier releases.
 package catalog

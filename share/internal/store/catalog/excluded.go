@@ -78,7 +78,7 @@ func (c *Catalog) RememberExclusion(e Exclusion) error {
 		b, err := tx.CreateBucketIfNotExists(bucketExcluded)
 		for key, value := range entries {
 			if err == nil {
-				err = putCounted(b, []byte(key), value)
+				err = b.Put([]byte(key), value)
 			}
 		}
 		return err
@@ -118,7 +118,7 @@ func (c *Catalog) ForgetExclusion(dir string) error {
 		return err
 	}
 	return c.db.Update(func(tx *bbolt.Tx) error {
-		return deleteCounted(tx.Bucket(bucketExcluded), exclusionKeyOfPath(dir))
+		return tx.Bucket(bucketExcluded).Delete(exclusionKeyOfPath(dir))
 	})
 }
 

@@ -11,8 +11,6 @@ import (
 type facts struct {
 	writes atomic.Uint64 // number of write transactions that have ended
 
-	hasComparedSpellings atomic.Bool // see Catalog.HasComparedSpellings; no write changes it
-
 	hasRestrictions    fact
 	hasContentNetworks fact
 	hasLimitedShare    fact

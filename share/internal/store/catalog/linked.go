@@ -23,7 +23,7 @@ func (c *Catalog) PutLinked(id content.ID, path string) error {
 			return err
 		}
 		digest := sha256.Sum256([]byte(path))
-		return putCounted(b, slices.Concat(id[:], digest[:]), []byte(path))
+		return b.Put(slices.Concat(id[:], digest[:]), []byte(path))
 	})
 }
 

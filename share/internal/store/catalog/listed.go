@@ -79,16 +79,6 @@ func decodeLimits(text string) report.Share {
 	return report.Share{Term: report.Term{Commands: strings.Fields(commands)}, Area: report.Area{Networks: networks}}
 }
 
-// bucketUnlisted is empty. It exists once the downloads that earlier versions have listed are out of the lists.
-var bucketUnlisted = []byte("downloads_unlisted")
-
-func unlistDownload(tx *bbolt.Tx, r Record) error {
-	if !r.IsDownload() {
-		return nil
-	}
-	return unindexAudiencesAndWords(tx, r)
-}
-
 func unindexAudiencesAndWords(tx *bbolt.Tx, r Record) error {
 	if err := deleteKeys(tx.Bucket(bucketListed), audienceIndexKeys(r)); err != nil {
 		return err
@@ -97,7 +87,6 @@ func unindexAudiencesAndWords(tx *bbolt.Tx, r Record) error {
 }
 
 // buildIndexIfMissing creates the bucket of an index, and calls add for each live share. It does nothing if the bucket exists.
-// Catalogs of the first versions lack some indexes.
 func buildIndexIfMissing(tx *bbolt.Tx, bucket []byte, add func(*bbolt.Tx, Record) error) error {
 	if tx.Bucket(bucket) != nil {
 		return nil

@@ -99,7 +99,7 @@ func TestOpenUnlistsTheDownloadsOfEarlierVersions(t *testing.T) {
 		t.Fatal(err)
 	}
 	download.Own = false // as an earlier version has left it: in the lists
-	if err := c.db.Update(func(tx *bbolt.Tx) error { return errors.Join(putShare(tx, download), tx.DeleteBucket(bucketUnlisted)) }); err != nil {
+	if err := c.db.Update(func(tx *bbolt.Tx) error { return errors.Join(putShare(tx, download), tx.DeleteBucket(bucketMigrated)) }); err != nil {
 		t.Fatal(err)
 	}
 	c.Close()

@@ -1,15 +1,13 @@
 package catalog
 
 import (
-	"errors"
-
 	"github.com/p2pshare/p2pshare/share/report"
 	"go.etcd.io/bbolt"
 )
 
 // An offer, a link and a pin each have a record of their own, which names its owner. A path can have any number of these
 // beside its one share. They have no manifest, and are in no index of names or words, so other peers find them only by
-// content ID. Release 0.3.0 and earlier ones drop them.
+// content ID.
 //
 //	owned  path 0 key(8) → ""
 var bucketOwned = []byte("owned")
@@ -73,16 +71,4 @@ func loadByOwner(tx *bbolt.Tx, owner report.Owner, path string) (Record, error) 
 		}
 	}
 	return Record{}, err
-}
-
-// isEarlierPin reports whether release 0.3.0 or an earlier one has made r for a pin. Nothing else could get its scope.
-func isEarlierPin(r Record) bool { return r.Stage == StageLive && r.Own && r.Scope.ByID }
-
-// convertEarlierPin turns such a share into an owned record.
-func (c *Catalog) convertEarlierPin(old Record) error {
-	r := Record{Share: old.Share, Stage: StageOwned, Own: true, How: old.How, WasOpen: old.WasOpen, Key: old.Key}
-	r.Owner = report.Owner{Kind: report.OwnerPin}
-	return c.db.Update(func(tx *bbolt.Tx) error {
-		return errors.Join(unindexShare(tx, old), putShare(tx, r), indexShare(tx, r))
-	})
 }

@@ -114,7 +114,7 @@ type HowAdded struct {
 	Inherited []Exclusion `json:"inherited,omitempty"`
 	// Links has the paths of the symbolic links in this version. It is nil if they are unknown, or too many.
 	Links []string `json:"links,omitzero"`
-	// ExcludedByShare is what release 0.4.0 has written instead of Inherited: the patterns of the share of the same directory.
+	// ExcludedByShare is only for MigrateExclusions. Release 0.4.0 has stored in it the patterns of the share of the same directory.
 	ExcludedByShare []string `json:"excluded_by_share,omitempty"`
 	// LeftOut has the problems that the directory of an offer had when it was sent. These entries stay out of later versions.
 	LeftOut LeftOut `json:"left_out,omitzero"`
@@ -218,14 +218,14 @@ func (c *Catalog) updateWithdrawal(tx *bbolt.Tx, changed Record) error {
 	case err != nil || bytes.Equal(data, recorded):
 		return err
 	case data == nil:
-		return deleteCounted(b, name[:])
+		return b.Delete(name[:])
 	case b == nil:
 		b, err = tx.CreateBucket(bucketWithdrawals)
 		if err != nil {
 			return err
 		}
 	}
-	return putCounted(b, name[:], data)
+	return b.Put(name[:], data)
 }
 
 // PruneWithdrawals deletes the withdrawals for which the given function returns false.
@@ -244,7 +244,7 @@ func (c *Catalog) PruneWithdrawals(stands func(data []byte) bool) error {
 		})
 		for _, name := range over {
 			if err == nil {
-				err = deleteCounted(b, name)
+				err = b.Delete(name)
 			}
 		}
 		return err

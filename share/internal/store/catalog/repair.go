@@ -34,7 +34,9 @@ func Repair(path string) (r report.CatalogRepaired, err error) {
 	}
 	defer c.Close()
 	c.DisableSync()
-	c.db.facts.hasComparedSpellings.Store(false) // any release may have written the damaged catalog
+	if err := c.SetFinishedSteps(0); err != nil { // any release may have written the damaged catalog
+		return r, err
+	}
 	r, err = c.salvageFrom(path)
 	if err != nil {
 		return r, fmt.Errorf("repair %s: %w", path, err)

@@ -29,11 +29,16 @@ type storedScope struct {
 	Cause  Cause         `json:"cause,omitempty"`
 }
 
+// restriction takes a missing cause for the user's, which only the user can loosen.
+func (s storedScope) restriction() *Restriction {
+	s.Scope.Bounds = s.Bounds
+	return &Restriction{s.Scope, cmp.Or(s.Cause, CauseUser)}
+}
+
 // Cause is the reason why a path is restricted.
 type Cause string
 
 const (
-	CauseUnknown  Cause = ""         // the record is from release 0.3.0 or earlier
 	CauseUser     Cause = "user"     // this device's user has shared the path with limits
 	CauseDownload Cause = "download" // a download with limits was saved there
 	CauseLeftOut  Cause = "left_out" // a share has left the entry out, and only a command may add it
@@ -228,8 +233,7 @@ func decodeRestriction(data []byte) (*Restriction, error) {
 	}
 	var stored storedScope
 	err := json.Unmarshal(data, &stored)
-	stored.Scope.Bounds = stored.Bounds
-	return &Restriction{stored.Scope, stored.Cause}, err
+	return stored.restriction(), err
 }
 
 // Unrestrict deletes the recorded scopes of path and of these content IDs. It does not follow a link at the end of path.
@@ -247,7 +251,7 @@ func (c *Catalog) Unrestrict(path string, ids ...content.ID) error {
 	}
 	return c.db.Update(func(tx *bbolt.Tx) error {
 		for _, key := range keys {
-			if err := deleteCounted(tx.Bucket(bucketRestricted), key); err != nil {
+			if err := tx.Bucket(bucketRestricted).Delete(key); err != nil {
 				return err
 			}
 		}

@@ -92,11 +92,11 @@ func (c *Catalog) putByHash(path string, deleted []string, records ...hashedReco
 				return err
 			}
 			for _, other := range slices.Concat(deleted, c.listEntrySpellings(path)[1:]) {
-				if err := deleteCounted(b, hashPath(other)); err != nil {
+				if err := b.Delete(hashPath(other)); err != nil {
 					return err
 				}
 			}
-			if err := putCounted(b, hashPath(path), r.value); err != nil {
+			if err := b.Put(hashPath(path), r.value); err != nil {
 				return err
 			}
 		}

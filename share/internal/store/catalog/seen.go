@@ -71,7 +71,7 @@ func (c *Catalog) PutVersion(publisher peer.ID, name names.Name, v Version) erro
 		if err != nil {
 			return err
 		}
-		return putCounted(b, key, data)
+		return b.Put(key, data)
 	})
 }
 

@@ -77,18 +77,13 @@ func TestOldShareThatIgnoresAnotherSpellingIsSuspended(t *testing.T) {
 			add(c.path, c.scope, c.exclude)
 		}
 		f.reopenAfterOldRelease(file)
+		f.must(f.Catalog.MigrateLinkedPaths())
 		f.must(f.SuspendLeakingShares())
 
 		public, _, err := f.Catalog.Share(public.Key)
 		f.must(err)
 		if isServed := farPeer.Allows(public) || public.IsAnnounced(); isServed == c.suspends {
 			t.Errorf("%s: the public share is served: %v", name, isServed)
-		}
-
-		f.must(f.Catalog.Close())
-		f.openCatalog(file)
-		if !f.Catalog.HasComparedSpellings() {
-			t.Errorf("%s: each start compares all shares", name)
 		}
 	}
 }

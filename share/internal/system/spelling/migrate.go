@@ -10,7 +10,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
-// This file is for the records of releases that did not compare spellings.
+// This file serves the migration to home format 2, for the records of releases that did not compare spellings.
 
 // LoadNearbyLinks loads and returns the links to directories that lie beside the given paths, or beside their parents. A path that
 // is stored only as a hash may go through one of them.

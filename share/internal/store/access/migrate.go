@@ -9,20 +9,21 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
 	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// Releases up to 0.5.0 took two spellings of a path for two places. So a public share may have files that the user has restricted
-// or excluded under another spelling. Such a share is suspended until the user adds it again, which applies these rules.
+// This file has two steps of the migration to home format 2. share/migrate.go lists all steps.
 
-// SuspendLeakingShares must be called before any share is served. It does nothing unless such a release has used the catalog
-// since the last call.
+// MigrateCauses recognizes the restrictions of downloads among those without a cause. Only downloads have had an area.
+func (ru *Rules) MigrateCauses() error {
+	return ru.Catalog.MigrateCauses(func(s report.Scope) bool { return ru.IsPrivate(s) || !s.Bounds.Area.IsZero() })
+}
+
+// SuspendLeakingShares is needed because releases up to 0.5.0 took two spellings of a path for two places. So a public share may
+// have files that the user has restricted or excluded under another spelling. Such a share is suspended until the user adds it
+// again, which applies these rules.
 func (ru *Rules) SuspendLeakingShares() error {
 	c := ru.Catalog
-	if c.HasComparedSpellings() {
-		return nil
-	}
-
-	isRecovered := c.RecoverSpellings() == nil // on a full disk, the links are known only until the next start
 	restore := c.Spellings.IgnoreCaseOfMissing()
 	defer restore()
 
@@ -41,10 +42,6 @@ func (ru *Rules) SuspendLeakingShares() error {
 		if err != nil {
 			return err
 		}
-	}
-
-	if isRecovered {
-		c.SetComparedSpellings() // after an error, the next start compares them again
 	}
 	return nil
 }
@@ -94,12 +91,11 @@ func (ru *Rules) findIgnoredRestriction(r catalog.Record, path string) (string, 
 		if err != nil {
 			return "", err
 		}
-		recorded, err := ru.Catalog.RestrictionUnder(other)
+		restriction, err := ru.Catalog.RestrictionUnder(other)
 		if err != nil {
 			return "", err
 		}
 
-		restriction := ru.completeCause(recorded)
 		if isShared && shared.Own {
 			restriction = new(ru.RestrictionOfShare(shared))
 		}
