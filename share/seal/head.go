@@ -265,6 +265,7 @@ func (h Head) Seal(w io.Writer, nameKey Key, to []Recipient) error {
 		return fmt.Errorf("seal the keys for %d readers: 1 to %d are allowed", n, ReadersMax)
 	}
 	for len(recipients)%recipientBlock != 0 {
+		//lint:ignore SA1019 these must look like the readers, whose keys are X25519
 		other, err := age.GenerateX25519Identity()
 		if err != nil {
 			return err

@@ -28,6 +28,7 @@ func (r Recipient) String() string { return r.age.String() }
 
 // ParseRecipient reads the output of [Recipient.String].
 func ParseRecipient(s string) (Recipient, error) {
+	//lint:ignore SA1019 stored keys and the identities of peers give X25519 recipients
 	r, err := age.ParseX25519Recipient(s)
 	return Recipient{r}, err
 }
