@@ -195,6 +195,8 @@ func (d *SyncedDir) examineDevice(device share.SyncedDevice, now time.Time, add 
 	isOffline := !device.Online && !device.Seen.IsZero()
 	absent := now.Sub(device.Seen)
 	switch {
+	case device.IsOutdated:
+		add(finding.SyncDeviceOutdated, share.Values{"device": device.Name})
 	case device.Asks:
 		add(finding.SyncDeviceAsks.Because(trouble), share.Values{"device": device.Name})
 	case device.Failure == report.SyncNoSpace:

@@ -103,7 +103,7 @@ type Holding struct {
 	// because the pin lacks one.
 	StandsIn   bool `json:"stands_in,omitempty"`
 	CanStandIn bool `json:"can_stand_in,omitempty"`
-	// KeepsFirst is set with Verified, except by a member that needs an update of p2pshare.
+	// KeepsFirst is set with Verified. Release 0.7.0 takes a member without it for one that needs an update.
 	KeepsFirst bool `json:"keeps_first,omitempty"`
 	// RoomTakenBy is set with ProblemRoom if the content would fit without the earlier versions of names.
 	RoomTakenBy RoomTaker `json:"room_taken_by,omitzero"`

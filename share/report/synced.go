@@ -128,6 +128,8 @@ type SyncedDevice struct {
 	Current bool      `json:"current"`           // it is online, and has all changes that this device has
 	Problem string    `json:"problem,omitempty"` // why it refuses to sync; safe for a terminal
 
+	IsOutdated bool `json:"-"` // Problem says that it needs an update of p2pshare
+
 	Obstacle    string `json:"obstacle,omitempty"`     // why it may be unreachable even if it runs; safe for a terminal
 	ObstacleKey string `json:"obstacle_key,omitempty"` // names that text, for translations
 

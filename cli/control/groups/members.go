@@ -14,6 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/internal/groupsafety"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
 // MemberLine is one line of GET /groups/members.
@@ -202,6 +203,9 @@ func (s *Server) drainAndLeave(ctx context.Context, c *coord.Coord, req GroupReq
 			return nil, err
 		}
 	}
+	if err := refuseDrainToOutdated(ctx, cl); err != nil {
+		return nil, err
+	}
 	out.Begin(api.ContentTypeLines)
 	left, err := cl.Drain(ctx, func(d coord.Draining) { out.Send((*Drained)(&d)) })
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
@@ -234,4 +238,21 @@ func OtherMembers(ctx context.Context, _ peer.ID, c *coord.Coord) []peer.ID {
 		return nil
 	}
 	return c.OtherMembers(ctx)
+}
+
+// refuseDrainToOutdated ends a drain before it begins, because this peer would keep each replica that it hands to such a member.
+func refuseDrainToOutdated(ctx context.Context, cl *coord.Client) error {
+	members, _, err := cl.Members(ctx, coord.ReadOptions{Stale: true})
+	if err != nil {
+		return err
+	}
+
+	storing := slices.DeleteFunc(members, func(m coord.Member) bool { return m.NoStore || m.Capacity == 0 })
+	for member, own := range cl.Poll(ctx, storing) {
+		if own.IsOutdated() {
+			return fault.Errorf(fault.Refused, "this device has not left the group: %s needs an update of p2pshare before it can take over copies", sharereport.MentionMember(string(member))).
+				WithHint("update it there, restart its daemon, and run this command again")
+		}
+	}
+	return nil
 }

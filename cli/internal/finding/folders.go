@@ -90,6 +90,9 @@ var (
 	SyncDeviceWaits = declare(Kind{area: AreaSync, key: "doctor.sync_device_waits", weight: api.Warn,
 		text:   "{cause}",
 		remedy: askThereRemedy})
+	SyncDeviceOutdated = declare(Kind{area: AreaSync, key: "doctor.sync_device_outdated", weight: api.Warn,
+		text:   "{device} needs an update of p2pshare, and is not synced until then",
+		remedy: "update it there, and restart its daemon"})
 	SyncDeviceAbsent = declare(Kind{area: AreaSync, key: "doctor.sync_absent", weight: api.Warn,
 		text:   "{device} has not been here for {n} days",
 		remedy: "remove it if it is gone: p2pshare sync --remove DEVICE DIR"})

@@ -17,9 +17,8 @@ import (
 
 // originalChecks are the facts about an original that the answer has no fields for.
 type originalChecks struct {
-	proved       *report.Proved                 // nil: the members were not asked
-	copies       []report.Peer                  // members with a verified replica
-	holdings     map[report.Peer]report.Holding // the answers with which the wait has ended
+	proved       *report.Proved // nil: the members were not asked
+	copies       []report.Peer  // members with a verified replica
 	hasSettled   bool
 	isUncompared bool
 }

@@ -115,7 +115,7 @@ const (
 // findPermanence asks the members whether they keep the version of the job as the first one of its name.
 func (job *Job) findPermanence(ctx context.Context) Permanence {
 	if job.Name == "" { // nothing can replace it
-		return StaysAsFirst
+		return job.judgeHolders(ctx)
 	}
 	if IsSecondName(job.Name) {
 		return IsLater
@@ -131,22 +131,22 @@ func (job *Job) findPermanence(ctx context.Context) Permanence {
 		}
 	}
 
-	if job.judgeHolders(job.checks.holdings) == StaysAsFirst { // they need not answer twice
-		return StaysAsFirst
-	}
-	answers := job.client.Holdings(ctx, []report.Pin{{ID: job.ID, Index: job.Index, Holders: job.checks.copies}})[job.ID]
-	return job.judgeHolders(answers)
+	return job.judgeHolders(ctx)
 }
 
-// judgeHolders decides from the answers of the members whether another device keeps the version of the job as a first one.
-func (job *Job) judgeHolders(answers map[report.Peer]report.Holding) Permanence {
+// judgeHolders asks the other devices with a copy whether one of them is up to date, because only then it keeps a first version.
+func (job *Job) judgeHolders(ctx context.Context) Permanence {
 	found := Unconfirmed
-	for member, x := range answers {
-		switch {
-		case job.pinner.isSelf(member) || x.Verified == 0:
-		case x.KeepsFirst:
+	for _, member := range job.checks.copies {
+		if job.pinner.isSelf(member) {
+			continue
+		}
+
+		own, hasAnswered := job.client.Poll(ctx, []report.Member{{Peer: member}})[member]
+		if hasAnswered && !own.IsOutdated() {
 			return StaysAsFirst
-		default:
+		}
+		if hasAnswered {
 			found = HasOnlyOldPeers
 		}
 	}

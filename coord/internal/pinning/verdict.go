@@ -144,7 +144,7 @@ func (p Permanence) explain() (advice string) {
 	case Unconfirmed:
 		return "only the first version of a name stays for sure, and a member does not answer whether this is the first: keep your file"
 	case HasOnlyOldPeers:
-		return "the other members with a copy run an older p2pshare, which may delete it when the name gets new versions: keep your file until one is updated"
+		return "the other members with a copy need an update of p2pshare, and may delete it early: keep your file until one is updated"
 	}
 	return ""
 }

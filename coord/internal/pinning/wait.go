@@ -106,7 +106,6 @@ func (job *Job) takeStep(ctx context.Context, wait *Wait, r Round) (hasEnded boo
 	anyStoresNothing := step != Finish && job.client.AnyMemberStoresNothing(ctx)
 	job.setHealth(r.Pin, r.Health, anyStoresNothing)
 	job.checks.proved = r.Proved
-	job.checks.holdings = r.Holdings
 	job.checks.hasSettled = step == Settle
 
 	switch step {

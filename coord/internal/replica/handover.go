@@ -34,7 +34,9 @@ func (r *Replicator) handOverVersions(ctx context.Context, s *survey, wanted []r
 	for _, v := range s.listEarlierAt(r.Self) {
 		isWanted := slices.ContainsFunc(wanted, func(w report.Version) bool { return w.ID == v.ID })
 		lacksCopy := func(holder pinset.Peer) bool { return !s.hasLastingCopy(holder, v) }
-		failsProof := func(holder pinset.Peer) bool { return !r.requestVersionProof(ctx, holder, v) }
+		failsProof := func(holder pinset.Peer) bool {
+			return !r.hasAllAbilities(ctx, holder) || !r.requestVersionProof(ctx, holder, v)
+		}
 		switch {
 		case s.isAnyHolderOffline(), isWanted && len(s.listTakers(v, r.Self)) > 0:
 			isDone = false

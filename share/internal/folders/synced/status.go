@@ -232,6 +232,7 @@ func (f *folder) describeFolder() report.Synced {
 		}
 		if d.refusal != nil {
 			shown.Problem = d.refusal.Error()
+			shown.IsOutdated = errors.Is(d.refusal, messages.ErrOutdated)
 			removed = removed || d.refusal == messages.ErrRemoved
 		}
 		s.Devices = append(s.Devices, shown)
