@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 	sharereport "github.com/p2pshare/p2pshare/share/report"
@@ -58,7 +59,7 @@ func (r *replacer) protect(ctx context.Context, b report.Binding) error {
 
 	r.result = report.Replacement{Changes: facts.Changes}
 	for _, device := range precautions.KeepFor {
-		kept, err := r.pinner.keepForDevice(ctx, r.client, current, device)
+		kept, err := r.pinner.keepForDevice(ctx, r.client, r.chooseVersionToKeep(ctx, current, device), device)
 		if err != nil {
 			return err
 		}
@@ -70,6 +71,24 @@ func (r *replacer) protect(ctx context.Context, b report.Binding) error {
 	}
 	r.result.Kept = append(r.result.Kept, report.KeptVersion{Name: string(r.other.second), ID: r.other.ID, Path: r.other.path})
 	return pinUnderSecondName(ctx, r.client, r.other.version, r.other.second)
+}
+
+// chooseVersionToKeep returns the current version, unless its device was removed before that got a copy. It will never get one, so
+// the device's last complete version stays instead.
+func (r *replacer) chooseVersionToKeep(ctx context.Context, current version, device report.Peer) version {
+	if current.hasCopies {
+		return current
+	}
+
+	members, err := r.client.Members(ctx, wire.ReadStale)
+	if err != nil || slices.ContainsFunc(members, func(m report.Member) bool { return m.Peer == device }) {
+		return current
+	}
+
+	if complete, found := FindLastComplete(r.versions(), device); found {
+		return describeEarlier(complete, current)
+	}
+	return current
 }
 
 // askForVersions asks the members while the request goes on. A brief request asks only if it needs the answer.
