@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
@@ -142,9 +143,17 @@ func (cl *Client) Prove(ctx context.Context, p Pin) (proved Proved, err error) {
 		if !cl.challengeMember(ctx, name, p) {
 			return
 		}
+		own, err := cl.askProver(ctx, name)
+		if err != nil {
+			return // the proof counts only together with this answer
+		}
+
 		mu.Lock()
 		defer mu.Unlock()
 		proved.Copies++
+		if own.IsOutdated() {
+			proved.Outdated++
+		}
 		if name != cl.c.selfPeer() {
 			proved.Elsewhere++
 		}
@@ -153,4 +162,17 @@ func (cl *Client) Prove(ctx context.Context, p Pin) (proved Proved, err error) {
 		}
 	})
 	return proved, ctx.Err()
+}
+
+// askProver returns the status of a member that has just answered, and so may take long on a busy connection.
+func (cl *Client) askProver(ctx context.Context, name Peer) (Status, error) {
+	const answerMax = 15 * time.Second
+	id, err := peer.Decode(string(name))
+	if err != nil {
+		return Status{}, err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, answerMax)
+	defer cancel()
+	return cl.StatusOf(ctx, id)
 }

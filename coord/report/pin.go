@@ -197,5 +197,5 @@ func (p Pin) HasPlannedReplicas() bool {
 
 // Proved is the number of replicas of a pin that were just proved by their members. InPlace is 1 if one of
 // them is this peer's replica and consists of the user's own files: see coord.MemberOptions.Adopt. Elsewhere is how many of
-// them are on other devices.
-type Proved struct{ Copies, InPlace, Elsewhere int }
+// them are on other devices, and Outdated how many of those devices need an update of p2pshare.
+type Proved struct{ Copies, InPlace, Elsewhere, Outdated int }

@@ -52,7 +52,6 @@ type Client interface {
 	// These methods ask each member concerned.
 
 	Holdings(context.Context, []report.Pin) map[content.ID]map[report.Peer]report.Holding
-	Poll(context.Context, []report.Member) map[report.Peer]report.Status
 	Prove(context.Context, report.Pin) (report.Proved, error)
 	Versions(context.Context, share.Name) (report.Versions, error)
 	GlanceAtVersions(context.Context, share.Name) (report.Versions, error)

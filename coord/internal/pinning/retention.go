@@ -108,14 +108,18 @@ type Permanence int
 const (
 	StaysAsFirst    Permanence = iota
 	IsLater                    // the name has had an earlier version
-	Unconfirmed                // a member does not answer, which may have an earlier version or the only other copy
+	Unconfirmed                // a member does not answer, which may have an earlier version
 	HasOnlyOldPeers            // the other devices with a copy need an update of p2pshare
 )
 
-// findPermanence asks the members whether they keep the version of the job as the first one of its name.
+// findPermanence asks the members whether they keep the version of the job as the first one of its name. Another
+// device has proved its copy.
 func (job *Job) findPermanence(ctx context.Context) Permanence {
+	if proved := job.checks.proved; proved.Outdated >= proved.Elsewhere {
+		return HasOnlyOldPeers
+	}
 	if job.Name == "" { // nothing can replace it
-		return job.judgeHolders(ctx)
+		return StaysAsFirst
 	}
 	if IsSecondName(job.Name) {
 		return IsLater
@@ -130,27 +134,7 @@ func (job *Job) findPermanence(ctx context.Context) Permanence {
 			return p
 		}
 	}
-
-	return job.judgeHolders(ctx)
-}
-
-// judgeHolders asks the other devices with a copy whether one of them is up to date, because only then it keeps a first version.
-func (job *Job) judgeHolders(ctx context.Context) Permanence {
-	found := Unconfirmed
-	for _, member := range job.checks.copies {
-		if job.pinner.isSelf(member) {
-			continue
-		}
-
-		own, hasAnswered := job.client.Poll(ctx, []report.Member{{Peer: member}})[member]
-		if hasAnswered && !own.IsOutdated() {
-			return StaysAsFirst
-		}
-		if hasAnswered {
-			found = HasOnlyOldPeers
-		}
-	}
-	return found
+	return StaysAsFirst
 }
 
 // JudgeFirst decides whether a content is the first version of a name. hasHadOther is true if the group's state shows that the

@@ -79,3 +79,13 @@ func TestAdviceForAnEditedSealedFile(t *testing.T) {
 		}
 	}
 }
+
+func TestCopyOnAnOutdatedMemberJustifiesNoDeletion(t *testing.T) {
+	for outdated, want := range []Permanence{StaysAsFirst, StaysAsFirst, HasOnlyOldPeers} {
+		var job Job
+		job.checks.proved = &report.Proved{Copies: 3, Elsewhere: 2, Outdated: outdated}
+		if got := job.findPermanence(t.Context()); got != want {
+			t.Errorf("with %d of 2 other members outdated, the permanence is %d, want %d", outdated, got, want)
+		}
+	}
+}
