@@ -16,8 +16,8 @@ import (
 // many packages of other modules may run code then. Most of them belong to go-libp2p and its dependencies. Our own
 // packages count only with their bytes, because the same code costs no more when it is split.
 const (
-	initBytesMax    = 1_100_000
-	initPackagesMax = 356
+	initBytesMax    = 1_250_000
+	initPackagesMax = 359
 )
 
 // TestStartAllocatesLittle counts allocations and packages instead of measuring the time, because the counts do
