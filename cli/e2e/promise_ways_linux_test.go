@@ -93,7 +93,7 @@ var byLink = &way{
 		page, _, _ := strings.Cut(o.ticket, "#")
 		return []string{o.ticket, page + "# " + o.ticket + "\n"} // the second is the whole link, pasted into the form of the page
 	},
-	damage: func(s *scene) (*person, []string) { return s.ann, s.overwrite(s.ann, "links.json", "api.sessions") },
+	damage: func(s *scene) (*person, []string) { return s.ann, s.overwrite(s.ann, "api.sessions") },
 
 	forOnePerson: true,
 	noFileMode:   "the browser chooses the mode of a file",

@@ -35,8 +35,8 @@ export class Shares {
   }
 
   async #file (path) {
-    const file = await open(path)
-    return this.#content((await file.stat()).size, async (from, to) => {
+    return this.#content((await stat(path)).size, async (from, to) => {
+      await using file = await open(path)
       const { buffer, bytesRead } = await file.read(Buffer.alloc(to - from), 0, to - from, from)
       return buffer.subarray(0, bytesRead)
     })
