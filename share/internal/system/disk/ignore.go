@@ -78,7 +78,7 @@ func (w *Walker) readIgnoreFile(base, name string) ([]Pattern, error) {
 		return nil, fmt.Errorf("%w: %s: %w", report.ErrIgnoreFile, names.Escape(base+name), err)
 	}
 	w.Ignores.recordHash(base+name, true, text)
-	list, problems := parseIgnore(text)
+	list, problems := parseIgnoreWithPaths(text, filepath.Join(w.Root.Name(), filepath.FromSlash(base)))
 	for _, p := range problems {
 		if p.fatal {
 			return nil, fmt.Errorf("%w: %s:%d: %s", report.ErrIgnoreFile, names.Escape(base+name), p.line, p.text)
