@@ -71,7 +71,9 @@ func Run(ctx context.Context, con *console.Console, s *config.Settings, need Nee
 			con.Self = use.Hello().PeerID
 			con.OwnAliases = nil
 			if err = checkNetworkKey(ctx, use, need); err == nil {
-				earlier = reconcileSettings(ctx, con, use, need.service == api.ServiceHome && !need.checks)
+				earlier, err = reconcileSettings(ctx, con, use, need.service == api.ServiceHome && !need.checks)
+			}
+			if err == nil {
 				err = fn(ctx, use)
 			}
 			use.Close()
@@ -154,7 +156,9 @@ func RunInBackground(ctx context.Context, con *console.Console, s *config.Settin
 	if err := checkNetworkKey(ctx, use, NeedServing); err != nil {
 		return err
 	}
-	reconcileSettings(ctx, con, use, false)
+	if _, err := reconcileSettings(ctx, con, use, false); err != nil {
+		return err
+	}
 	if client.Hello().Temporary {
 		con.PrintNote("this pauses when process %d ends, until p2pshare runs again; to continue in the background, run p2pshare daemon", client.Hello().PID)
 	}

@@ -17,20 +17,23 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/service"
 )
 
-// reconcileSettings warns about settings that have no effect, because the running peer has others. The exception is
-// ipfs, if that needs no consent for the shares of others: the peer is then told to join the IPFS network. If onlyFlags is
+// reconcileSettings warns about settings that have no effect, because the running peer has others. It refuses flags that
+// restrict. Another exception is ipfs, if that needs no consent for the shares of others: the peer is then told to join the IPFS network. If onlyFlags is
 // true, variables and config.toml are not compared. The result is nil if the peer does not report its settings.
-func reconcileSettings(ctx context.Context, con *console.Console, use *Session, onlyFlags bool) config.PeerSettings {
+func reconcileSettings(ctx context.Context, con *console.Console, use *Session, onlyFlags bool) (config.PeerSettings, error) {
 	s := use.Settings
 	hello := use.Hello()
 	if hello.Service == api.ServiceHome { // the peer is offline, and runs only for one short command
-		return nil
+		return nil, nil
 	}
 	running, err := use.Config(ctx)
 	if err != nil {
-		return nil // the command's own request reports the error
+		return nil, nil // the command's own request reports the error
 	}
 	ignored := s.ListIgnoredSettings(running, onlyFlags)
+	if err := s.CheckRestrictingFlags(ignored, running, hello.PID, hello.Temporary); err != nil {
+		return nil, err
+	}
 	if s.LimitsItself && hello.Version == con.Version {
 		ignored = slices.DeleteFunc(ignored, func(key string) bool { return key == "max_down" })
 	}
@@ -46,7 +49,7 @@ func reconcileSettings(ctx context.Context, con *console.Console, use *Session, 
 		con.PrintWarning("%s ignored: the running p2pshare (process %d) has its own settings; to change them, %s",
 			strings.Join(s.NameSources(ignored), ", "), hello.PID, s.HowToApply(ignored, running, hello.Temporary))
 	}
-	return running
+	return running, nil
 }
 
 // checkNetworkKey returns an error if the command would use the network through a peer that lacks its network key.
