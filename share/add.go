@@ -21,8 +21,9 @@ type AddOptions struct {
 	// Exclude has patterns of entries to leave out, in the format of .p2pignore files. A .p2pignore file
 	// can't include these entries again. An absolute path in the directory means that entry.
 	Exclude []string
-	// OuterRules also applies the .p2pignore files above the directory. With Watch, their later rules count too.
-	OuterRules bool
+	// DropRestrictions shares the path with these options alone. Otherwise it keeps the audience, the end, the patterns and the area
+	// that it or a directory above it has or had, with a warning. The people of Scope always replace the earlier ones.
+	DropRestrictions bool
 	// Scope limits who may download the share. The zero value allows everybody.
 	Scope Scope
 	// Term says what ends the share. With the zero value it lasts until Remove.
@@ -75,7 +76,8 @@ type AddOutcome struct {
 //
 // A directory leaves out the files and directories in it that the user has restricted to fewer people or a shorter time, and
 // reports them as problems. A directory for everybody also leaves out the private downloads that were saved in it.
-// It leaves out what the user's shares above and below it exclude, with a warning. Those lose what the new share excludes.
+// It leaves out what the ignore files above it exclude, and what the user's present and earlier shares above and below it exclude,
+// with a warning. Those lose what the new share excludes.
 // A path that is added with a restriction is taken out of the user's wider shares that contain it.
 //
 // Peers on the local network can find the share at once, and other peers after Announce.
@@ -86,7 +88,14 @@ type AddOutcome struct {
 func (l *Library) Add(ctx context.Context, path string, o AddOptions) (report.Share, error) {
 	defer l.cleaner.ScheduleExpiry(o.Term)
 	defer l.areas.ScheduleSettling(o.Area)
-	return runUntilClose(ctx, l, func(ctx context.Context) (report.Share, error) { return l.adder.Add(ctx, path, add.Options(o)) })
+	return runUntilClose(ctx, l, func(ctx context.Context) (report.Share, error) {
+		o, warning := l.ReadEarlier(path).completeOptions(path, o)
+		added, err := l.adder.Add(ctx, path, add.Options(o))
+		if err == nil && warning.Text != "" {
+			add.SendWarning(warning, o.WarnMessage, o.Warn)
+		}
+		return added, err
+	})
 }
 
 // AddMany is like Add for several paths, and returns the results in the same order. It is meant for small
@@ -100,13 +109,37 @@ func (l *Library) AddMany(ctx context.Context, paths []string, o AddOptions) []A
 	defer end(&err)
 	defer l.cleaner.ScheduleExpiry(o.Term)
 	defer l.areas.ScheduleSettling(o.Area)
-	added := make([]AddOutcome, len(paths))
-	for i, a := range l.adder.AddMany(ctx, paths, add.Options(o)) {
-		if a.Err != nil && context.Cause(ctx) == ErrClosed {
-			a.Err = ErrClosed
+
+	var added []AddOutcome
+	addAll := func(paths []string, o AddOptions) {
+		for _, a := range l.adder.AddMany(ctx, paths, add.Options(o)) {
+			if a.Err != nil && context.Cause(ctx) == ErrClosed {
+				a.Err = ErrClosed
+			}
+			added = append(added, AddOutcome{Share: a.Share, Err: a.Err, Warnings: a.Warnings, Messages: a.Messages, key: a.Key})
 		}
-		added[i] = AddOutcome{Share: a.Share, Err: a.Err, Warnings: a.Warnings, Messages: a.Messages, key: a.Key}
 	}
+
+	if o.DropRestrictions {
+		addAll(paths, o)
+		return added
+	}
+
+	earlier := l.ReadEarlier(paths...)
+	for i, path := range paths {
+		own, warning := earlier.completeOptions(path, o)
+		if warning.Text == "" {
+			continue
+		}
+
+		addAll(paths[len(added):i], o)
+		addAll(paths[i:i+1], own)
+		if last := &added[i]; last.Err == nil {
+			last.Warnings = append(last.Warnings, warning.Text)
+			last.Messages = append(last.Messages, warning)
+		}
+	}
+	addAll(paths[len(added):], o)
 	return added
 }
 

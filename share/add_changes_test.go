@@ -155,6 +155,7 @@ func TestSecondAddEqualsAFreshOne(t *testing.T) {
 				change(t, dir)
 			}
 			settle()
+			test.second.DropRestrictions = true
 			addTo(t, l, dir, test.second)
 
 			if hasNewKey := sharedAt(t, l, dir).Key != before.Key; hasNewKey != test.needsNewKey {

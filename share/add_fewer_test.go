@@ -69,7 +69,7 @@ func TestAScanLeavesOutWhatIsForFewer(t *testing.T) {
 		if !strings.Contains(strings.Join(warned, "\n"), "left out "+name+": ") {
 			t.Errorf("add does not name %s: %q", name, warned)
 		}
-		friend.add(t, filepath.Join(public, name), AddOptions{})
+		friend.add(t, filepath.Join(public, name), AddOptions{DropRestrictions: true})
 	}
 	lookAgain(t, friend.lib, public, nil)
 	friend.write(t, "public/saved", []byte("edited"))

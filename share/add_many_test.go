@@ -63,7 +63,7 @@ func TestAddManyIsAddOfEach(t *testing.T) {
 	}
 
 	paths := []string{known, withdrawn, filepath.Join(dir, "nothing"), file("same/name"), file("also/same/name"), filepath.Join(dir, "same"), fresh[0]}
-	all := l.AddMany(t.Context(), paths, AddOptions{})
+	all := l.AddMany(t.Context(), paths, AddOptions{DropRestrictions: true})
 	for i, o := range all {
 		switch {
 		case i == 2 && !errors.Is(o.Err, fs.ErrNotExist):

@@ -38,7 +38,7 @@ func TestFolderLeavesOutWhatIsRestrictedInEitherOrder(t *testing.T) {
 				}
 			}
 			if order != "folder first" {
-				ann.add(t, docs, AddOptions{})
+				ann.add(t, docs, AddOptions{DropRestrictions: true})
 			}
 			r, _, _ := ann.lib.catalog.ByPath(docs)
 			if got := listedPaths(t, ann.lib, r.ID); !slices.Equal(got, []names.Path{"menu.txt", "work"}) || r.Files != 1 || r.ProblemCount != 2 {
@@ -91,7 +91,7 @@ func TestSentFolderLeavesOutWhatIsRestricted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, problems, err := sealing.SealAsShared(t.Context(), ann.lib.catalog, docs, sealing.Selection{Check: check}, io.Discard, nil)
+	_, problems, err := sealing.SealAsShared(t.Context(), ann.lib.access, docs, sealing.Selection{Check: check}, io.Discard, nil)
 	if err != nil || len(problems.First) != 1 || problems.First[0].Path != "letter.txt" {
 		t.Errorf("sealing left out %v, %v, want the letter", problems, err)
 	}
@@ -110,7 +110,7 @@ func TestSealedFolderLeavesOutARestrictedFileButNotItsCopy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, problems, err := sealing.SealAsShared(t.Context(), ann.lib.catalog, docs, sealing.Selection{Check: check}, io.Discard, nil)
+	_, problems, err := sealing.SealAsShared(t.Context(), ann.lib.access, docs, sealing.Selection{Check: check}, io.Discard, nil)
 	if err != nil || len(problems.First) != 1 || problems.First[0].Path != "moved.txt" {
 		t.Errorf("sealing left out %v, %v, want moved.txt", problems, err)
 	}

@@ -81,7 +81,10 @@ type NamedPaths struct {
 	WorkDir  string              // where they were typed
 	Kept     map[string][]string // as Exclusions.Patterns
 	Hidden   bool                // the command includes hidden files
-	Watch    bool                // it includes later files
+	// IsShare is true for add, whose walk obeys all rules above a directory without a question.
+	IsShare bool
+	// Following has, for each text, the paths that were typed after it and before the next one.
+	Following [][]string
 	// ListShared returns the result of Library.ListSharedDirs. It is called at most once, and only if there are several paths.
 	ListShared func(ctx context.Context, dirs []string) ([]SharedDir, error)
 }
@@ -89,7 +92,6 @@ type NamedPaths struct {
 // Doubts is what the user of a command with several paths may want to stay out.
 type Doubts struct {
 	Paths     []DoubtfulPath // named paths, and entries of the named directories
-	Watched   []string       // the watched directories whose later files the rules above them may cover
 	Wildcards []string       // the values that --exclude seems to have had before the shell has expanded them
 	// Patterns keeps all of that out of the named directories. It has no element for a directory that needs none.
 	Patterns map[string][]string
@@ -108,7 +110,7 @@ type DoubtReason = exclusion.Reason
 const (
 	DoubtIgnored         = exclusion.Ignored         // an ignore file covers the path
 	DoubtRulesUnknown    = exclusion.RulesUnknown    // an ignore file above it can't be read
-	DoubtBesideExclude   = exclusion.BesideExclude   // it repeats or lies inside another path, and a text names an existing entry
+	DoubtBesideExclude   = exclusion.BesideExclude   // it follows a text, and may be a further match of its wildcard
 	DoubtMatched         = exclusion.Matched         // a text matches it as a pattern
 	DoubtExcludedByShare = exclusion.ExcludedByShare // the patterns of a present or earlier share cover it
 )
@@ -117,7 +119,7 @@ const (
 // A path that stands alone is never doubtful.
 func FindDoubts(ctx context.Context, named NamedPaths) (Doubts, error) {
 	found, err := exclusion.FindDoubts(ctx, exclusion.Command(named))
-	doubts := Doubts{Watched: found.Watched, Wildcards: found.Wildcards, Patterns: found.Patterns}
+	doubts := Doubts{Wildcards: found.Wildcards, Patterns: found.Patterns}
 	for _, d := range found.Paths {
 		doubts.Paths = append(doubts.Paths, DoubtfulPath(d))
 	}
@@ -129,5 +131,5 @@ type SharedDir = report.SharedDir
 
 // ListSharedDirs returns the shared directories at and above some absolute paths.
 func (l *Library) ListSharedDirs(dirs []string) ([]SharedDir, error) {
-	return returnResultIfOpen(l, func() ([]SharedDir, error) { return exclusion.ListSharedDirs(l.catalog, dirs) })
+	return returnResultIfOpen(l, func() ([]SharedDir, error) { return exclusion.ListSharedDirs(l.catalog, dirs, l.terms.Now().HasEnded) })
 }

@@ -66,7 +66,7 @@ func TestWhatWasSharedForALinkEndsAfterACrash(t *testing.T) {
 	private := AddOptions{Scope: Scope{To: ann.ID()}}
 	forLink := ann.add(t, ann.write(t, "for the link.txt", []byte("link")), private).Path
 	since := ann.add(t, ann.write(t, "since.txt", []byte("since")), private).Path
-	ann.add(t, since, AddOptions{})
+	ann.add(t, since, AddOptions{DropRestrictions: true})
 	forgetMigration(t, ann)
 	stop()
 	list := filepath.Join(home, "links.json")

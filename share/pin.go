@@ -81,7 +81,7 @@ func (l *Library) OmittedFromShare(ctx context.Context, path string) ([]string, 
 // OmittedFromSeal is like OmittedFromShare, for the entries that SealForPin leaves out.
 func (l *Library) OmittedFromSeal(ctx context.Context, path string, includeHidden bool) ([]string, error) {
 	return runUntilClose(ctx, l, func(ctx context.Context) ([]string, error) {
-		chosen, err := sealing.Selection{Hidden: includeHidden}.AddOptionsOfShare(l.catalog, path)
+		chosen, err := sealing.Selection{Hidden: includeHidden}.AddOptionsOfShare(l.access, path)
 		if err != nil {
 			return nil, err
 		}

@@ -247,7 +247,7 @@ func TestPrivateStaysPrivate(t *testing.T) {
 		if out := friend.lib.waysOut(t, name, ids[name], asks); len(out) > 0 {
 			t.Errorf("after Add of its folder, a stranger has %s by %q", name, out)
 		}
-		friend.add(t, filepath.Join(public, file), AddOptions{})
+		friend.add(t, filepath.Join(public, file), AddOptions{DropRestrictions: true})
 		if out := friend.lib.waysOut(t, name, ids[name], asks); len(out) == 0 {
 			t.Errorf("%s is not for everybody after Add", name)
 		}

@@ -75,7 +75,7 @@ func TestAnotherShareOfANameKeepsItsRecord(t *testing.T) {
 		t.Fatal(err)
 	}
 	withdrawn("Report.pdf")
-	s := p.add(t, two, AddOptions{Name: "report.pdf"})
+	s := p.add(t, two, AddOptions{Name: "report.pdf", DropRestrictions: true})
 	withdrawn()
 	records, err := p.lib.catalog.ByName(s.Name.Digest())
 	if err != nil || len(records) != 1 {
@@ -97,7 +97,7 @@ func TestAnotherShareOfANameKeepsItsRecord(t *testing.T) {
 	if err != nil || len(pending) != 1 || pending[0].LANOnly {
 		t.Errorf("withdrawn are %+v, %v, want one in all DHTs", pending, err)
 	}
-	p.add(t, four, AddOptions{Name: "other.pdf"})
+	p.add(t, four, AddOptions{Name: "other.pdf", DropRestrictions: true})
 	withdrawn()
 	p.add(t, p.write(t, "five", []byte("five")), AddOptions{Name: "other.pdf", Scope: report.Scope{LANOnly: true}})
 	if _, err := p.lib.Remove(t.Context(), four); err != nil {

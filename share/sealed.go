@@ -31,7 +31,7 @@ func MeantOf(e Indexed) Meant { return reader.ResolvedFromIndex(e) }
 // files that can't be read, and count is the number of all.
 func (l *Library) SealForPin(ctx context.Context, path string, includeHidden bool, readers []peer.ID, w io.Writer, progress func(report.Progress)) (h seal.Head, problems []report.Problem, count int64, err error) {
 	err = callIfOpen(l, func() error {
-		chosen, err := sealing.Selection{Hidden: includeHidden}.AddOptionsOfShare(l.catalog, path)
+		chosen, err := sealing.Selection{Hidden: includeHidden}.AddOptionsOfShare(l.access, path)
 		if err != nil {
 			return err
 		}

@@ -65,6 +65,7 @@ type promise struct {
 	scope      Scope
 	network    string    // the closed network in which she shared it
 	command    string    // "until Ctrl-C"
+	lasts      bool      // it was already shared until rm
 	saidNearby bool      // "on this network"
 	until      time.Time // --expire
 	isPassedOn bool      // get --serve
@@ -159,21 +160,24 @@ func (d *modelDevice) updatePause() {
 func (d *modelDevice) add() {
 	p := d.newFile()
 	if old := chooseOne(d.rng, d.promises...); !slices.Contains(d.running, old.command) && old.offerEnds.IsZero() && d.rng.IntN(3) == 0 {
+		hasExpired := !old.until.IsZero() && time.Now().After(old.until)
+		wasAdded := old != p && !old.isOver && !old.isJustGot && !old.isPassedOn && !old.scope.ByID
+		lasts := wasAdded && !hasExpired && (old.command == "" || old.lasts)
 		p.isOver = true
 		err := RecordsOf(d.lib).End(report.Owner{Kind: report.OwnerPin}, old.path) // a path has one promise here; the household has several
 		d.must(err)
 		p = old
-		*old = promise{name: old.name, path: old.path, id: old.id, network: d.network}
+		*old = promise{name: old.name, path: old.path, id: old.id, network: d.network, lasts: lasts}
 	}
 	p.scope = chooseOne(d.rng, Scope{}, Scope{}, Scope{}, Scope{LANOnly: true}, Scope{Unlisted: true}, Scope{To: d.contact})
 	p.until = chooseOne(d.rng, time.Time{}, time.Time{}, time.Now().Add(3*time.Minute).Round(0))
 	term := Term{Until: p.until}
 	if isExit := d.rng.IntN(4) == 0; !d.isDaemon && !isExit {
-		p.command, p.saidNearby = d.begin("add"), d.rng.IntN(3) > 0
+		p.command, p.saidNearby = d.begin("add"), d.rng.IntN(3) > 0 && !p.lasts
 		term.Commands = []string{p.command}
 	}
 	d.did("add %s for %s, command %q, nearby %v, expires %v", p.name, p.scope.Who(), p.command, p.saidNearby, !p.until.IsZero())
-	_, err := d.lib.Add(d.Context(), p.path, AddOptions{Scope: p.scope, Term: term})
+	_, err := d.lib.Add(d.Context(), p.path, AddOptions{Scope: p.scope, Term: term, DropRestrictions: true})
 	d.must(err)
 	if !p.saidNearby {
 		d.must(d.lib.RecordFarReach(p.command))
@@ -261,10 +265,8 @@ func (d *modelDevice) reach(p *promise) (near, far bool) {
 		return false, false
 	case slices.Contains(d.running, p.command):
 		return true, !p.scope.LANOnly
-	case p.isPassedOn:
+	case p.isPassedOn || (p.command != "" && !p.lasts):
 		return false, false
-	case p.command != "":
-		near = d.isDaemon || d.showsUI
 	default:
 		near = d.servesShares()
 	}

@@ -121,7 +121,7 @@ func TestWatchSeesANewLineInAnIgnoreFileAbove(t *testing.T) {
 	sharetest.WriteFile(t, dir, "plan.txt", "plan")
 	sharetest.WriteFile(t, dir, "tax.txt", "tax")
 
-	o := AddOptions{Watch: true, OuterRules: true}
+	o := AddOptions{Watch: true}
 	w := startWatching(t, openLibrary(t, Config{}))
 	addTo(t, w.Library, dir, o)
 	w.scanned(dir)

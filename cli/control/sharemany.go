@@ -93,6 +93,7 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 	}
 	req.Scope = scope
 	req.To = nil
+	req.AddTerms = terms.AddTerms
 	out.Begin(api.ContentTypeLines)
 	var done AddedMany
 	took := func(path string, added *Added, err error) {
@@ -107,7 +108,7 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 	hasOwnOptions := func(path string) bool {
 		o, kept, err := s.applyTerms(terms, path, share.AddOptions{Scope: req.Scope})
 		continuesOther := o.MovedFrom != "" || req.Continues != ""
-		return kept != "" || err != nil || continuesOther
+		return kept != "" || err != nil || continuesOther || o.Area != terms.chooseArea(req.Scope)
 	}
 	for paths := req.Paths; len(paths) > 0 && r.Context().Err() == nil; {
 		files := statLeadingSmallFiles(paths, hasOwnOptions)
@@ -154,6 +155,7 @@ func statLeadingSmallFiles(paths []string, hasOwnOptions func(path string) bool)
 func (s *Server) addFilesTogether(ctx context.Context, req AddManyRequest, area share.Area, paths []string, files map[string]fs.FileInfo, out *api.Stream, took func(string, *Added, error)) {
 	all := s.cfg.Library.AddMany(ctx, paths, share.AddOptions{
 		Hidden: req.Hidden, Exclude: req.Exclude, Scope: req.Scope, Term: req.term(), Area: area, Note: req.Note, Watch: req.Watch, Progress: skipProgressIfQuick(out.Progress),
+		DropRestrictions: true, // none of these paths has one that must stay
 		Lstat: func(path string) (fs.FileInfo, error) {
 			if info := files[path]; info != nil {
 				return info, nil

@@ -76,6 +76,8 @@ type Added struct {
 
 	Until    time.Time `json:"until,omitzero"`      // time at which the share is removed; left out: never
 	HeldBack bool      `json:"held_back,omitempty"` // true: it belongs to a closed network that this peer is not in
+	// true: the share ends with the command of the request; left out: it lasts until it is removed or expires
+	EndsWithCommand bool `json:"ends_with_command,omitempty"`
 	// true: although the reach is network, all devices of this peer's bootstrap peer can get it, also later ones from elsewhere
 	ViaBootstrap bool `json:"via_bootstrap,omitempty"`
 	// true: although the reach is network, the share is not limited to it, and is served to other networks as soon as possible
@@ -251,7 +253,9 @@ func (s *Server) sharePath(ctx context.Context, req AddRequest, terms checkedTer
 		return nil, err
 	}
 	if kept != "" && terms.OnlyUnnamed {
-		out.Note(fmt.Sprintf("%s stays shared %s; --drop-restrictions changes that", share.Escape(string(added.Name)), kept))
+		values := share.Values{"name": share.Escape(string(added.Name)), "kept": kept}
+		text := fmt.Sprintf("%s stays shared %s; drop_restrictions changes that", values["name"], kept)
+		out.WarnMessage(share.Message{Text: text, Key: share.KeyKeptRestrictions, Values: values})
 	}
 	if added.Files >= manyFiles {
 		defer debug.FreeOSMemory()
@@ -263,7 +267,7 @@ func (s *Server) sharePath(ctx context.Context, req AddRequest, terms checkedTer
 	}
 
 	link, reach := s.awaitShareLink(ctx, added)
-	s.recordReach(req.Command, reach)
+	s.recordReach(terms.Command, reach)
 	s.adviseIfUnreachable(added, out)
 	return s.describeAdded(ctx, added, announced, link, reach, req.WebPage), nil
 }
@@ -313,6 +317,7 @@ func (s *Server) describeAdded(ctx context.Context, sh share.Share, announced sh
 		Watched:          sh.Watched,
 		Until:            sh.Term.Until,
 		HeldBack:         sh.HeldBack != "",
+		EndsWithCommand:  s.cfg.Library.EndsWithCommands(sh),
 		GoesFar:          mayGoFar,
 		ViaBootstrap:     mayGoFar && s.cfg.Node.HasNearBootstrapPeer(),
 		AmbiguousSubnets: s.formatSubnets(share.AmbiguousSubnets(sh.Area)),
@@ -376,7 +381,7 @@ func (s *Server) listShares(r *http.Request, out *api.Stream) error {
 }
 
 func (s *Server) describeWatchState(sh share.Share) *Watch {
-	if !sh.Watched {
+	if !sh.Watched || s.cfg.Library.HasEnded(sh) {
 		return nil
 	}
 	w, running := s.cfg.Library.Watching(sh.Path)

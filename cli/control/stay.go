@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -22,8 +21,7 @@ import (
 // Without a daemon, the commands add, ui, follow and sync run until Ctrl-C. Each keeps a request POST /stay open meanwhile,
 // whichever process runs the peer. A temporary peer serves the shares only while such a request asks for that.
 //
-// The command ui resumes the shares of the commands that had ended when it began. Those that run beside it end their own shares.
-// ui carries their list from one peer to the next, because the peer may stop together with one of them.
+// The shares of add end with its request, unless a daemon takes that command over.
 
 // StayRequest is the body of POST /stay. It lasts until the client closes the connection, or the peer stops.
 type StayRequest struct {
@@ -34,26 +32,19 @@ type StayRequest struct {
 	Reports  bool   `json:"reports,omitempty"`  // true: report uploads, and changes of the shares and of their reach
 	// true: serve the downloads that have the option pass_on meanwhile
 	PassesOn bool `json:"passes_on,omitempty"`
-	// random letters and digits; the shares and downloads with this command are served meanwhile. With shares and without a
-	// command, the shares of commands that have ended are served, too.
+	// random letters and digits; the shares and downloads with this command are served meanwhile. With shares, a daemon also
+	// serves them afterwards. With shares and without a command, the shares that a daemon has taken over are served, too.
 	Command string `json:"command,omitempty"`
 	// true: the shares of the command stay on the local network, because they did so with its earlier peer
 	Nearby bool `json:"nearby,omitempty"`
-	// true: of the commands that have ended, serve only the shares of those that have not run beside this one
-	OnlyEarlier bool `json:"only_earlier,omitempty"`
-	// with only_earlier: the commands that have run beside this one at its earlier peers, separated by spaces
-	Beside string `json:"beside,omitempty"`
 
 	isOwn bool // the command runs the peer
 }
 
 // Staying is sent when POST /stay has taken effect, and again whenever a command comes or goes.
 type Staying struct {
-	Sharers int  `json:"sharers"`           // number of commands for which the peer serves the shares
-	Resumes bool `json:"resumes,omitempty"` // true: one of them also serves the shares of commands that have ended, without an exception for this one
-	Nearby  bool `json:"nearby,omitempty"`  // the value for the request with which this command continues at another peer
-	// the commands to add to the field beside of that request, separated by spaces; each is reported once
-	Beside string `json:"beside,omitempty"`
+	Sharers int  `json:"sharers"`          // number of commands for which the peer serves the shares
+	Nearby  bool `json:"nearby,omitempty"` // the value for the request with which this command continues at another peer
 }
 
 // Emptied reports that the last share was removed.
@@ -119,8 +110,6 @@ type stayRequests struct {
 	ended []share.Upload // guarded by mu: the latest uploads that have ended, because the library returns each only once
 	count int            // guarded by mu: the number of uploads that have ever been in ended
 
-	beside map[*StayRequest][]string // guarded by mu: for each open request that resumes shares, the commands that it leaves out
-
 	changed chans.Bell // rings when open has changed
 }
 
@@ -132,6 +121,12 @@ func (s *Server) serveStayRequest(r *http.Request, req StayRequest, out *api.Str
 	if err := checkCommand(req.Command); err != nil {
 		return nil, err
 	}
+	if isAdding(&req) {
+		if err := s.cfg.Library.KeepCommand(req.Command, !s.cfg.Temporary); err != nil {
+			return nil, err
+		}
+	}
+
 	ctx := r.Context()
 	req.isOwn = api.NewTask(r).Own
 	api.DescribeTask(ctx, fault.OneLine(req.Activity), true)
@@ -199,13 +194,7 @@ func (s *Server) changeStays(change func([]*StayRequest) []*StayRequest) {
 		return
 	}
 
-	s.stays.noteCommandsBeside()
-	resumes := slices.ContainsFunc(s.stays.open, isResuming)
-	if resumes {
-		s.cfg.Library.KeepStopped(s.stays.listUnresumed())
-	}
-	s.cfg.Library.ResumeStopped(resumes)
-
+	s.cfg.Library.ResumeStopped(slices.ContainsFunc(s.stays.open, isResuming))
 	if slices.ContainsFunc(s.stays.open, isSharing) {
 		s.cfg.Library.ResumeShares()
 	} else {
@@ -213,51 +202,34 @@ func (s *Server) changeStays(change func([]*StayRequest) []*StayRequest) {
 	}
 }
 
-func isSharing(req *StayRequest) bool     { return req.Shares }
-func isResuming(req *StayRequest) bool    { return req.Shares && req.Command == "" }
-func isResumingAll(req *StayRequest) bool { return isResuming(req) && !req.OnlyEarlier }
-func isPassingOn(req *StayRequest) bool   { return req.PassesOn }
+func isSharing(req *StayRequest) bool   { return req.Shares }
+func isResuming(req *StayRequest) bool  { return req.Shares && req.Command == "" }
+func isAdding(req *StayRequest) bool    { return req.Shares && req.Command != "" }
+func isPassingOn(req *StayRequest) bool { return req.PassesOn }
 
-// noteCommandsBeside brings st.beside up to date with the open requests. The caller holds mu.
-func (st *stayRequests) noteCommandsBeside() {
-	beside := map[*StayRequest][]string{}
-	for _, req := range st.open {
-		if !isResuming(req) {
-			continue
-		}
-		commands, isKnown := st.beside[req]
-		if !isKnown {
-			commands = strings.Fields(req.Beside)
-		}
-		for _, other := range st.open {
-			isAdd := other.Shares && other.Command != ""
-			if req.OnlyEarlier && isAdd && !slices.Contains(commands, other.Command) {
-				commands = append(commands, other.Command)
-			}
-		}
-		beside[req] = commands
+// handOverShares keeps the shares of the running commands for the daemon that replaces this peer, so that their downloads meet no
+// gap. Each command also asks that daemon itself. If it finds a temporary peer instead, its shares end with it again.
+func (s *Server) handOverShares(commands []string) {
+	if s.cfg.HasRestrictingFlags { // each command must first check that the daemon obeys them
+		return
 	}
-	st.beside = beside
-}
 
-// listUnresumed returns the commands that have run beside each of the requests that resume shares. The caller holds mu.
-func (st *stayRequests) listUnresumed() (unresumed []string) {
-	counts := map[string]int{}
-	for _, commands := range st.beside {
-		for _, id := range commands {
-			counts[id]++
-			if counts[id] == len(st.beside) {
-				unresumed = append(unresumed, id)
-			}
+	for _, command := range commands {
+		if err := s.cfg.Library.KeepCommand(command, true); err != nil {
+			s.cfg.Log.Warn("handing shares over to the daemon failed", "err", err)
 		}
 	}
-	return unresumed
 }
 
-func (st *stayRequests) listBeside(req *StayRequest) []string {
+func (st *stayRequests) listAddingCommands() (commands []string) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	return slices.Clone(st.beside[req])
+	for _, req := range st.open {
+		if isAdding(req) {
+			commands = append(commands, req.Command)
+		}
+	}
+	return commands
 }
 
 func (st *stayRequests) countOpen(match func(*StayRequest) bool) (n int) {
@@ -321,7 +293,7 @@ func (s *Server) streamStayEvents(ctx context.Context, req *StayRequest, out *ap
 		})
 		wg.Go(func() { s.streamReachQuestions(ctx, out) })
 	}
-	if req.Shares && req.Command != "" {
+	if isAdding(req) {
 		wg.Go(func() { s.keepExaminingShares(ctx, req.Command) })
 	}
 	for _, changed := range []func() <-chan struct{}{library.SyncingChanged, library.FollowingChanged} {
@@ -335,19 +307,8 @@ func (s *Server) streamStayEvents(ctx context.Context, req *StayRequest, out *ap
 		})
 	}
 
-	resumesThis := isResuming
-	if req.Command != "" {
-		resumesThis = isResumingAll
-	}
-	known := len(strings.Fields(req.Beside))
 	for range retry.OnChange(ctx, s.stays.changed.Next) {
-		beside := s.stays.listBeside(req)
-		now := &Staying{Sharers: s.stays.countOpen(isSharing), Resumes: s.stays.countOpen(resumesThis) > 0, Nearby: req.Nearby}
-		if len(beside) > known {
-			now.Beside = strings.Join(beside[known:], " ")
-			known = len(beside)
-		}
-		out.Send(now)
+		out.Send(&Staying{Sharers: s.stays.countOpen(isSharing), Nearby: req.Nearby})
 	}
 }
 

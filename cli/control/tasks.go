@@ -69,12 +69,14 @@ func (t *tasks) addTask(task *api.Task) (end func()) {
 
 // stopIfTasksCanMove stops this peer if every open task can continue with another peer. Otherwise the result names a
 // task that can't. A peer without tasks is not replaced, because it is about to stop anyway.
-func (t *tasks) stopIfTasksCanMove() *Replaced {
+func (t *tasks) stopIfTasksCanMove(beforeStop func()) *Replaced {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if i := slices.IndexFunc(t.open, func(task *api.Task) bool { return !task.CanMove() }); i >= 0 {
 		return &Replaced{Busy: t.open[i].What()}
 	}
+
+	beforeStop()
 	for _, task := range t.open {
 		task.Move()
 	}
@@ -149,5 +151,11 @@ func (s *Server) serveReplaceRequest(_ *http.Request, req ReplaceRequest) (api.E
 	if !s.cfg.Temporary || req.Service < s.cfg.Service || (req.Service == s.cfg.Service && !req.Stays) {
 		return &Replaced{}, nil // this peer can do it itself
 	}
-	return s.tasks.stopIfTasksCanMove(), nil
+
+	commands := s.stays.listAddingCommands()
+	return s.tasks.stopIfTasksCanMove(func() {
+		if req.Stays {
+			s.handOverShares(commands)
+		}
+	}), nil
 }

@@ -12,7 +12,7 @@ func TestHoldEndsWhenThePeerIsReplaced(t *testing.T) {
 		if got := s.tasks.describeOldest(); got != "sharing" || ctx.Err() != nil {
 			t.Errorf("the task is %q (%v), want sharing", got, ctx.Err())
 		}
-		if r := s.tasks.stopIfTasksCanMove(); !r.Replaced {
+		if r := s.tasks.stopIfTasksCanMove(func() {}); !r.Replaced {
 			t.Fatalf("the peer is not replaced: %+v", r)
 		}
 		<-ctx.Done()

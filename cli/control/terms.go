@@ -2,15 +2,12 @@ package control
 
 import (
 	"cmp"
-	"os"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 	"unicode"
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
-	"github.com/p2pshare/p2pshare/cli/control/internal/terms"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/share"
@@ -22,10 +19,11 @@ type AddTerms struct {
 	// the share stops when the request POST /stay with this command ends; left out: it lasts
 	Command string `json:"command,omitempty"`
 	// for a path that is or was shared, with restrictions that this request lacks: "keep" keeps them, and "refuse" answers
-	// with an error of the kind drops_restrictions; left out: they are dropped with a warning
+	// with an error of the kind drops_restrictions; left out: like keep with only_unnamed
 	IfRestricted string `json:"if_restricted,omitempty"`
-	// with keep: the people that this request names replace the earlier ones; a private download, a moved file and
-	// a path in a restricted directory are shared as requested
+	// true: the restrictions that this request lacks are dropped, whatever if_restricted says
+	DropRestrictions bool `json:"drop_restrictions,omitempty"`
+	// with keep: the people that this request names replace the earlier ones, and a warning names what is kept
 	OnlyUnnamed bool `json:"only_unnamed,omitempty"`
 	// with keep: the people that this request names get the path in addition to the earlier ones
 	AddsPeople bool `json:"adds_people,omitempty"`
@@ -34,8 +32,11 @@ type AddTerms struct {
 	RefuseTakenName bool `json:"refuse_taken_name,omitempty"`
 	// absolute path of an earlier share; the new one ends when that would, and stays in the same closed network
 	Continues string `json:"continues,omitempty"`
-	// true: the .p2pignore files above a directory apply to it, also with the rules that they get later
+	// has no effect: the .p2pignore files above a directory always apply to it
 	OuterRules bool `json:"outer_rules,omitempty"`
+	// true: a path that is shared on another local network is also shared on this one, and in the present VPNs; left out: such a
+	// request gets an error of the kind not_served_here
+	ExtendHere bool `json:"extend_here,omitempty"`
 }
 
 // The values of AddTerms.IfRestricted, and the kind of the refusal.
@@ -45,8 +46,12 @@ const (
 	KindDropsRestrictions = "drops_restrictions"
 )
 
-// KindNameTaken is the kind of the refusal that AddTerms.RefuseTakenName asks for.
-const KindNameTaken = "name_taken"
+// The kinds of the other refusals of a request to add a path.
+const (
+	KindNameTaken     = "name_taken"      // see AddTerms.RefuseTakenName
+	KindNotServedHere = "not_served_here" // see AddTerms.ExtendHere
+	KindStaysPrivate  = "stays_private"   // with the restrictions that it keeps, nobody else could get the path
+)
 
 func checkCommand(id string) error {
 	isOther := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
@@ -77,143 +82,105 @@ func (t AddTerms) term() share.Term {
 // checkedTerms are the terms of one request, with what is looked up once for all of its paths.
 type checkedTerms struct {
 	AddTerms
-	here       share.Area // zero if this peer serves no shares
+	here       share.Area
 	reachesFar bool
-	findMoved  func(path string) (share.Share, bool)
+	earlier    share.Earlier
 }
 
 func (s *Server) checkTerms(t AddTerms, paths ...string) (checkedTerms, error) {
-	s.cfg.Library.ReadSpellings(paths...)
-	finder := sync.OnceValue(s.cfg.Library.FindMovedShares) // it reads all shares
-	findMoved := func(path string) (share.Share, bool) { return finder()(path) }
-	checked := checkedTerms{AddTerms: t, findMoved: findMoved}
-	if s.servesShares() {
-		checked.here = s.cfg.Library.AreaHere()
-		checked.reachesFar = s.cfg.Library.ReachesFar(t.term())
+	library := s.cfg.Library
+	err := t.check()
+
+	if !s.cfg.Temporary { // a daemon takes the shares over
+		t.Command = ""
 	}
-	return checked, t.check()
+	t.OnlyUnnamed = t.OnlyUnnamed || t.IfRestricted == ""
+
+	checked := checkedTerms{AddTerms: t, here: library.AreaHere(), earlier: library.ReadEarlier(paths...)}
+	checked.reachesFar = library.ReachesFar(t.term())
+	if s.cfg.Service == api.ServiceHome {
+		checked.reachesFar = s.cfg.SharesGoFar || s.cfg.Node.IsOnPublicNetwork()
+	}
+	return checked, err
 }
 
 // applyTerms completes the options with which a path is added. It also describes the restrictions that it has kept.
-func (s *Server) applyTerms(t checkedTerms, path string, o share.AddOptions) (_ share.AddOptions, kept string, _ error) {
+func (s *Server) applyTerms(t checkedTerms, path string, o share.AddOptions) (_ share.AddOptions, kept string, err error) {
+	library := s.cfg.Library
+	o.DropRestrictions = true // the result has all that must stay
 	o.Term = t.term()
-	o.OuterRules = t.OuterRules
-	earlier, continues := s.cfg.Library.FindShareAt(t.Continues)
+	continued, continues := library.FindShareAt(t.Continues)
 	if continues {
-		o.Term = earlier.Term
-		o.HeldBack = earlier.HeldBack
+		o.Term = continued.Term
+		o.HeldBack = continued.HeldBack
 	}
-	place := s.findPlaceOfRules(path)
-	old, isRestricted := s.findEarlierShare(t, place)
+
+	old, place := t.earlier.Find(path)
 	if from := cmp.Or(t.Continues, old.Path); from != path {
 		o.MovedFrom = from
 	}
-	if isRestricted && t.IfRestricted != "" {
-		o, kept = s.keepRestrictions(place, old, o, t.AddTerms)
-	}
-	o.Area = t.chooseArea(o.Scope)
-	neededNoArea := earlier.Scope.To != "" && earlier.Area.IsZero() // its new audience may need one
-	if continues && !neededNoArea {
-		o.Area = earlier.Area
-	}
-	if kept != "" && t.IfRestricted == RefuseIfRestricted {
-		verb := "is"
-		if old.Path == "" {
-			verb = "was"
+	if !t.DropRestrictions {
+		o, kept, err = s.keepRestrictions(t, old, place, o)
+		if err != nil {
+			return o, "", err
 		}
-		return o, "", fault.Errorf(fault.Refused, "so far it %s shared %s", verb, kept).OfKind(KindDropsRestrictions)
 	}
-	if !t.RefuseTakenName {
-		return o, kept, nil
+
+	if continues {
+		old = continued
 	}
-	if holder, isTaken := s.cfg.Library.FindNameHolder(path, o); isTaken {
+	o.Area, err = s.continueArea(t, old, o.Scope)
+	if err != nil || !t.RefuseTakenName {
+		return o, kept, err
+	}
+
+	if holder, isTaken := library.FindNameHolder(path, o); isTaken {
 		return o, "", fault.Errorf(fault.Refused, "%s is already the name of %s", share.Escape(string(holder.Name)), share.Escape(holder.Path)).
 			OfKind(KindNameTaken).WithKey(KindNameTaken, share.Values{"path": share.Escape(holder.Path)})
 	}
 	return o, kept, nil
 }
 
-// findPlaceOfRules returns the path whose restrictions a request for path continues. That is another one if the user has restricted
-// a share through a link that leads elsewhere now.
-func (s *Server) findPlaceOfRules(path string) string {
+// keepRestrictions returns o with the restrictions of old that it lacks, and describes them. It refuses the request if that asks for
+// a refusal, or if nobody else could get the result.
+func (s *Server) keepRestrictions(t checkedTerms, old share.Share, place string, o share.AddOptions) (_ share.AddOptions, kept string, _ error) {
 	library := s.cfg.Library
-	hasRules := func(path string) bool {
-		_, isRestricted := library.FindRestriction(path, false)
-		shared, _ := library.FindShareAt(path)
-		return isRestricted || !shared.Term.Until.IsZero() || len(library.FindExcluded(path)) > 0
+	if t.AddsPeople && o.Scope.To != "" {
+		o.Scope = o.Scope.LimitTo(slices.Concat(old.Scope.People(), o.Scope.People())...)
 	}
+	o, lacking := t.earlier.KeepRestrictions(old, place, o, t.OnlyUnnamed || t.AddsPeople)
+	kept = library.DescribeKept(lacking, func(until time.Time) string { return offers.Clock(until, time.Now()) })
 
-	if earlier := library.FindEarlierPlace(path); earlier != "" && hasRules(earlier) && !hasRules(path) {
-		return earlier
+	switch {
+	case kept != "" && t.IfRestricted == RefuseIfRestricted:
+		verb := "is"
+		if old.Path == "" || library.HasEnded(old) {
+			verb = "was"
+		}
+		return o, "", fault.Errorf(fault.Refused, "so far it %s shared %s", verb, kept).OfKind(KindDropsRestrictions)
+	case lacking.Scope != nil && library.Kept(o.Scope):
+		return o, "", fault.Errorf(fault.Refused, "%s was not added, because it is for you only", share.Escape(place)).
+			OfKind(KindStaysPrivate).WithHint("drop_restrictions shares it with everybody")
 	}
-	return path
+	return o, kept, nil
 }
 
-// findEarlierShare returns the share whose restrictions belong to path. If only its scope is known, it has no path.
-func (s *Server) findEarlierShare(t checkedTerms, path string) (share.Share, bool) {
+// continueArea returns the area of a share that replaces old. It is wider than that of old only if the request says so.
+func (s *Server) continueArea(t checkedTerms, old share.Share, scope share.Scope) (share.Area, error) {
 	library := s.cfg.Library
-	isInForce := func(old share.Share) bool {
-		isForOthers := !library.Kept(old.Scope)
-		return isForOthers && !old.Term.HasExpired(time.Now())
+	area, isLimited := t.earlier.FindArea(old, scope)
+	switch {
+	case t.Continues != "" && !isLimited && old.Path != "" && old.Scope.To == "":
+		return old.Area, nil
+	case !isLimited:
+		return t.chooseArea(scope), nil
+	case t.ExtendHere:
+		return library.ExtendHere(area), nil
+	case t.Continues == "" && library.IsOutsideOf(share.Share{Scope: scope, Area: area}):
+		return area, fault.Errorf(fault.Refused, "%s is shared only on another network", share.Escape(old.Path)).
+			OfKind(KindNotServedHere).WithHint("extend_here also shares it on this one")
 	}
-	looksAround := t.IfRestricted != "" && !t.OnlyUnnamed
-	old, ok := library.FindShareAt(path)
-	if !ok && (looksAround || isDir(path)) {
-		old, ok = t.findMoved(path)
-	}
-	if ok && isInForce(old) {
-		return old, true
-	}
-	scope, ok := library.FindRestriction(path, looksAround)
-	isPrivateDownload := library.Kept(scope)
-	if ok && (looksAround || !isPrivateDownload) {
-		return share.Share{Scope: scope}, true
-	}
-	return share.Share{}, looksAround && len(library.FindExcluded(path)) > 0
-}
-
-func isDir(path string) bool {
-	info, err := os.Stat(path)
-	return err == nil && info.IsDir()
-}
-
-// keepRestrictions returns o with the restrictions of old that it lacks, and describes them.
-func (s *Server) keepRestrictions(path string, old share.Share, o share.AddOptions, t AddTerms) (_ share.AddOptions, kept string) {
-	earlier := terms.Earlier{Scope: old.Scope, IsRecorded: old.Path != "", HeldBack: old.HeldBack, Until: old.Term.Until}
-	if earlier.IsRecorded || !t.OnlyUnnamed { // a script keeps no exclusions of a share that has ended, and gets a warning
-		earlier.Exclude = s.cfg.Library.FindExcluded(cmp.Or(old.Path, path))
-	}
-	if t.AddsPeople {
-		o.Scope = terms.AddPeople(o.Scope, old.Scope)
-	}
-	o, lacking := terms.KeepRestrictions(earlier, o, t.OnlyUnnamed || t.AddsPeople)
-	return o, s.describeKept(lacking)
-}
-
-// describeKept returns a text that follows "is shared", or "" if nothing was kept.
-func (s *Server) describeKept(kept terms.Kept) string {
-	var parts []string
-	if kept.Scope != nil {
-		parts = append(parts, "with "+s.describePeople(*kept.Scope))
-	}
-	if kept.OtherNetwork {
-		parts = append(parts, "only in another closed network")
-	}
-	if !kept.Until.IsZero() {
-		parts = append(parts, "until "+offers.Clock(kept.Until, time.Now()))
-	}
-	if len(kept.Exclude) > 0 {
-		parts = append(parts, "without "+share.Escape(strings.Join(kept.Exclude, " and ")))
-	}
-	return strings.Join(parts, ", ")
-}
-
-func (s *Server) describePeople(scope share.Scope) string {
-	if s.cfg.Library.Kept(scope) {
-		return api.ScopeText(s.cfg.Library, scope)
-	}
-	trust, _ := s.cfg.Library.Trust() // without it, people are named by their IDs
-	return scope.WhoNamed(trust.Who)
+	return area, nil
 }
 
 // recordReach must be called before the user of a command is told how far its shares reach.

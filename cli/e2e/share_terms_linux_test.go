@@ -11,31 +11,36 @@ import (
 	"github.com/p2pshare/p2pshare/cli/e2e/lab"
 )
 
-func TestShareIsResumedNoFartherThanItsScreenSaid(t *testing.T) {
+func TestShareLastsAndReachesAsItsScreenSaid(t *testing.T) {
 	t.Parallel()
 	inet := lab.NewNetwork(t).Internet()
 	online := " --bootstrap " + inet.StartBootstrap()
 	home := inet.Home("ann", lab.Router{})
 	ann, kid := newShellUser(t, home.Host("ann")), newShellUser(t, home.Host("kid"))
 	eve := newShellUser(t, inet.PublicHost("eve", "44.5.0.1"))
-	ann.typeLine(0, "echo 1 >payslip.pdf; echo 2 >flyer.pdf")
+	ann.typeLine(0, "echo 1 >payslip.pdf; echo 2 >flyer.pdf; echo 3 >menu.pdf; echo 4 >killed.pdf")
 	ann.Serve(t, "add", "payslip.pdf").End(t, os.Interrupt)
+	ann.Serve(t, "add", "killed.pdf").End(t, os.Kill)
 
 	second := ann.Serve(t, strings.Fields("add flyer.pdf"+online)...)
 	eve.awaitScreen("p2pshare get flyer.pdf"+online, "saved")
 	ann.awaitScreen("p2pshare ls | grep payslip", "stopped")
 	kid.typeLine(3, "p2pshare get payslip.pdf")
 	second.End(t, os.Interrupt)
+	ann.typeLine(0, "p2pshare add --exit menu.pdf")
 
 	daemon := ann.Serve(t, strings.Fields("daemon"+online)...)
-	ann.expect(0, "p2pshare ls | grep payslip", "lan only until you add it again")
+	ann.expect(0, "p2pshare ls | grep menu", "lan only until you extend it")
 	kid.Serve(t, "daemon")
-	kid.expect(0, "p2pshare get payslip.pdf", "devices on this network")
-	ann.expect(0, "p2pshare get payslip.pdf -o copy/", "for you only")
-	request := "p2pshare get " + daemon.ID() + "/payslip.pdf" + online
+	kid.expect(0, "p2pshare get menu.pdf", "devices on this network")
+	kid.typeLine(3, "p2pshare get payslip.pdf")
+	kid.typeLine(3, "p2pshare get killed.pdf")
+
+	request := "p2pshare get " + daemon.ID() + "/menu.pdf" + online
 	ann.awaitScreen("p2pshare add flyer.pdf", "anywhere")
+	ann.expect(0, "p2pshare add menu.pdf", "on this network")
 	eve.awaitScreen(request, "offers no such name")
-	ann.typeLine(0, "p2pshare add payslip.pdf")
+	ann.typeLine(0, "p2pshare add --extend anywhere")
 	eve.awaitScreen(request, "saved")
 }
 

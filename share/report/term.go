@@ -4,8 +4,8 @@ import "time"
 
 // Term says what ends a share. With the zero value it lasts until it is removed.
 type Term struct {
-	// Commands identify the running programs for which the share was added. It stops when the last of them ends; see
-	// Library.BeginCommand.
+	// Commands identify the running programs for which the share was added. It ends with the last of them; see
+	// Library.BeginCommand and Library.KeepCommand.
 	Commands []string `json:"commands,omitempty"`
 	// Until is when the share is removed. Left out: never.
 	Until time.Time `json:"until,omitzero"`

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
@@ -29,15 +28,16 @@ type StayingCommand struct {
 	Notice func(ctx context.Context, use *Session) error
 	// Watch prints what happens until ctx ends. It is called for each peer. If it is nil, the command prints nothing.
 	Watch func(ctx context.Context, use *Session, events <-chan api.Event) error
-	// Leave prints what remains after Ctrl-C. last is the last state of the peer. It may be nil.
-	Leave func(use *Session, last control.Staying)
+	// Leave prints what remains after Ctrl-C. It may be nil.
+	Leave func(use *Session)
 
 	// WithDaemon is called after Begin if a daemon does the work. It may be nil.
 	WithDaemon func(ctx context.Context, use *Session) error
 
 	// Noticed is set when Notice has succeeded.
-	Noticed bool
-	begun   bool
+	Noticed   bool
+	begun     bool
+	hasStayed bool // it has used a temporary peer
 }
 
 // ErrNothingToStayFor is returned by StayingCommand.Begin to end the command without another error.
@@ -52,10 +52,12 @@ func RunAndStay(ctx context.Context, con *console.Console, s *config.Settings, c
 	err := Run(ctx, con, s, c.Need, func(ctx context.Context, use *Session) error {
 		switch {
 		case use.Hello().Temporary:
+			c.hasStayed = true
 			return stayWithPeer(ctx, con, use, c)
-		case c.begun:
-			con.PrintNote("a daemon starts, and continues this")
-			return nil
+		case c.hasStayed:
+			if err := handOver(ctx, con, use, c); err != nil || c.begun {
+				return err
+			}
 		}
 		if err := c.beginOnce(ctx, use); err != nil || c.WithDaemon == nil {
 			return err
@@ -66,6 +68,25 @@ func RunAndStay(ctx context.Context, con *console.Console, s *config.Settings, c
 		return nil
 	}
 	return err
+}
+
+// handOver leaves to a daemon what a command has done with a temporary peer.
+func handOver(ctx context.Context, con *console.Console, use *Session, c *StayingCommand) error {
+	note := "a daemon starts, and continues this"
+	if c.Request.Command != "" {
+		req := control.StayRequest{Activity: c.Request.Activity, Command: c.Request.Command, Shares: true, Nearby: c.Request.Nearby}
+		stay, err := openStay(ctx, use, req)
+		if err != nil {
+			return err
+		}
+		stay.close()
+		note += "; it shares the files until p2pshare rm NAME"
+	}
+
+	if c.begun {
+		con.PrintNote("%s", note)
+	}
+	return nil
 }
 
 func (c *StayingCommand) beginOnce(ctx context.Context, use *Session) (err error) {
@@ -86,10 +107,7 @@ func stayWithPeer(ctx context.Context, con *console.Console, use *Session, c *St
 	if err != nil {
 		return err
 	}
-	defer func() {
-		stay.close()
-		c.Request.Beside = strings.Join(stay.beside, " ")
-	}()
+	defer stay.close()
 	if err := c.beginOnce(ctx, use); err != nil {
 		return err
 	}
@@ -117,7 +135,7 @@ func explainEndOfStay(ctx context.Context, con *console.Console, use *Session, c
 	switch {
 	case ctx.Err() != nil:
 		if c.Leave != nil {
-			c.Leave(use, stay.last)
+			c.Leave(use)
 		}
 		return ctx.Err()
 	case stay.end != nil && stay.end.Quit:
@@ -138,15 +156,14 @@ type stayStream struct {
 	first control.Staying
 
 	// Read these fields only after events is closed.
-	beside []string // see control.StayRequest.Beside
-	last   control.Staying
-	end    *control.StayEnded // nil: the connection has ended without it
-	err    error
+	last control.Staying
+	end  *control.StayEnded // nil: the connection has ended without it
+	err  error
 }
 
 // openStay sends the request, and waits until the peer has accepted it. The caller closes the result.
 func openStay(ctx context.Context, use *Session, req control.StayRequest) (*stayStream, error) {
-	st := &stayStream{events: make(chan api.Event), beside: strings.Fields(req.Beside)}
+	st := &stayStream{events: make(chan api.Event)}
 	st.ctx, st.cancel = context.WithCancel(ctx)
 	go func() {
 		defer close(st.events)
@@ -154,7 +171,6 @@ func openStay(ctx context.Context, use *Session, req control.StayRequest) (*stay
 		st.end, st.err = use.Stay(st.ctx, req, func(e api.Event) {
 			if now, ok := e.(*control.Staying); ok {
 				st.last = *now
-				st.beside = append(st.beside, strings.Fields(now.Beside)...)
 			}
 			st.events <- e
 		})

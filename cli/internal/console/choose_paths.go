@@ -16,32 +16,25 @@ import (
 // pathsNamed is how many paths a message names for each reason.
 const pathsNamed = 5
 
-// ChosenPaths is what a command passes on.
-type ChosenPaths struct {
-	Kept       map[string][]string // the absolute paths, each with its patterns
-	ObeysRules bool                // the user was asked, and has left the doubtful paths out
-}
-
-// ChoosePaths asks about doubtful paths. It sets the WorkDir and Kept of named.
-func (c *Console) ChoosePaths(ctx context.Context, named share.NamedPaths) (chosen ChosenPaths, err error) {
-	kept := listWithoutPatterns(named.Paths)
+// ChoosePaths leaves the doubtful paths out, unless the user wants them. It returns the other absolute paths, each with its patterns.
+// It sets the WorkDir and Kept of named.
+func (c *Console) ChoosePaths(ctx context.Context, named share.NamedPaths) (kept map[string][]string, err error) {
+	kept = listWithoutPatterns(named.Paths)
 	if len(named.Excludes) > 0 && len(named.Paths) > 0 {
 		kept, err = c.ReadExcludeFlags(ctx, named.Excludes, named.Paths)
 		if err != nil {
-			return chosen, err
+			return nil, err
 		}
 		if len(kept) == 0 {
-			return chosen, fault.Errorf(fault.Usage, "--exclude leaves out every PATH")
+			return nil, fault.Errorf(fault.Usage, "--exclude leaves out every PATH")
 		}
 	}
 
 	doubts, err := c.findDoubts(ctx, named, kept)
 	if err != nil {
-		return chosen, err
+		return nil, err
 	}
-
-	hasLeftOut, err := c.settleDoubts(ctx, kept, doubts, nil)
-	return ChosenPaths{Kept: kept, ObeysRules: hasLeftOut}, err
+	return kept, c.settleDoubts(ctx, kept, doubts, nil)
 }
 
 // ChooseWholePaths is ChoosePaths for a command that takes no patterns. A folder that would include a doubtful path shares its fate.
@@ -52,22 +45,30 @@ func (c *Console) ChooseWholePaths(ctx context.Context, named share.NamedPaths) 
 		return nil, err
 	}
 
-	for _, d := range doubts.Paths {
-		delete(doubts.Patterns, d.Path)
-	}
-	_, err = c.settleDoubts(ctx, kept, doubts, slices.Sorted(maps.Keys(doubts.Patterns)))
-	return kept, err
+	return kept, c.settleDoubts(ctx, kept, doubts, listFoldersInDoubt(doubts))
 }
 
-// WarnOfDoubts is ChooseWholePaths for a command that can't ask. It reports whether it has printed a warning.
-func (c *Console) WarnOfDoubts(ctx context.Context, named share.NamedPaths) (bool, error) {
-	doubts, err := c.findDoubts(ctx, named, listWithoutPatterns(named.Paths))
+// listFoldersInDoubt returns the named folders that would include a doubtful path.
+func listFoldersInDoubt(doubts share.Doubts) []string {
+	folders := maps.Clone(doubts.Patterns)
+	for _, d := range doubts.Paths {
+		delete(folders, d.Path)
+	}
+	return slices.Sorted(maps.Keys(folders))
+}
+
+// DropDoubtfulPaths is ChooseWholePaths for a part of a list, about which a command can't ask.
+func (c *Console) DropDoubtfulPaths(ctx context.Context, named share.NamedPaths) (kept map[string][]string, _ error) {
+	kept = listWithoutPatterns(named.Paths)
+	doubts, err := c.findDoubts(ctx, named, kept)
 	if err != nil || len(doubts.Paths) == 0 {
-		return false, err
+		return kept, err
 	}
 
-	c.warnScript(describeDoubts(doubts))
-	return true, nil
+	folders := listFoldersInDoubt(doubts)
+	leaveOut(kept, doubts, folders)
+	c.PrintSafeDefault("left out %s, because %s; %s", describeLeftOut(doubts, folders), describeDoubts(doubts, folders), nameItAlone)
+	return kept, nil
 }
 
 func (c *Console) findDoubts(ctx context.Context, named share.NamedPaths, kept map[string][]string) (share.Doubts, error) {
@@ -85,45 +86,38 @@ func listWithoutPatterns(paths []string) map[string][]string {
 	return all
 }
 
-// settleDoubts takes the doubtful paths and the folders out of kept, unless the user wants them. A script only gets a warning.
-func (c *Console) settleDoubts(ctx context.Context, kept map[string][]string, doubts share.Doubts, folders []string) (hasLeftOut bool, _ error) {
-	findings := describeDoubts(doubts)
-	if len(findings) == 0 {
-		return false, nil
-	}
-	if !c.IsInteractive() {
-		c.warnScript(findings)
-		return false, nil
+const nameItAlone = "to pass one on, name it alone"
+
+// settleDoubts takes the doubtful paths and the folders out of kept, unless the user wants them.
+func (c *Console) settleDoubts(ctx context.Context, kept map[string][]string, doubts share.Doubts, folders []string) error {
+	if len(doubts.Paths) == 0 {
+		return nil
 	}
 
-	if len(doubts.Wildcards) > 0 {
-		findings = append(findings, "the shell seems to have expanded "+formatWildcards(doubts)+", so other matches are in doubt too")
+	findings := describeDoubts(doubts, folders)
+	because := ", because " + findings
+	if c.IsInteractive() {
+		if len(doubts.Wildcards) > 0 {
+			findings += "; the shell seems to have expanded " + formatWildcards(doubts) + ", so other matches are in doubt too"
+		}
+		c.PrintWarning("%s", findings)
+		because = ""
 	}
-	if len(folders) > 0 {
-		findings = append(findings, "such a path is also part of "+formatPaths(folders))
-	}
-	c.PrintWarning("%s", strings.Join(findings, "; "))
 
 	question := "Include them all the same?"
-	count := len(doubts.Paths) + len(folders)
-	if count == 1 && len(doubts.Watched)+len(doubts.Wildcards) == 0 {
+	if len(doubts.Paths)+len(folders)+len(doubts.Wildcards) == 1 {
 		question = "Include it all the same?"
 	}
-	agrees, _ := c.AskForConsent(ctx, question)
-	if agrees || ctx.Err() != nil {
-		return false, ctx.Err()
+	if c.AskToLoosen(ctx, question) || ctx.Err() != nil {
+		return ctx.Err()
 	}
 
 	leaveOut(kept, doubts, folders)
 	if len(kept) == 0 {
-		return false, fault.Errorf(fault.Refused, "every path is left out, so nothing was changed").WithHint("to pass one on, name it alone")
+		return fault.Errorf(fault.Refused, "every path is left out%s, so nothing was changed", because).WithHint(nameItAlone)
 	}
-	c.PrintNote("left out %s", describeLeftOut(doubts, count))
-	return true, nil
-}
-
-func (c *Console) warnScript(findings []string) {
-	c.PrintWarning("included although %s; a script passes on each path that it names", strings.Join(findings, ", and although "))
+	c.PrintSafeDefault("left out %s%s; %s", describeLeftOut(doubts, folders), because, nameItAlone)
+	return nil
 }
 
 func leaveOut(kept map[string][]string, doubts share.Doubts, folders []string) {
@@ -141,53 +135,49 @@ func leaveOut(kept map[string][]string, doubts share.Doubts, folders []string) {
 	}
 }
 
-func describeLeftOut(doubts share.Doubts, count int) string {
-	var parts []string
-	if count > 0 {
-		parts = append(parts, human.Plural(count, "path"))
-	}
+func describeLeftOut(doubts share.Doubts, folders []string) string {
+	text := human.Plural(len(doubts.Paths)+len(folders), "path")
 	if len(doubts.Wildcards) > 0 {
-		parts = append(parts, "all that matches "+formatWildcards(doubts))
+		text += ", and all that matches " + formatWildcards(doubts)
 	}
-	if len(doubts.Watched) > 0 {
-		parts = append(parts, "the later files that the rules cover")
-	}
-	return strings.Join(parts, ", and ")
+	return text
 }
 
 // describeDoubts returns one clause for each reason.
-func describeDoubts(doubts share.Doubts) (findings []string) {
+func describeDoubts(doubts share.Doubts, folders []string) string {
+	var findings []string
 	byReason := map[share.DoubtReason][]string{}
 	for _, d := range doubts.Paths {
 		byReason[d.Reason] = append(byReason[d.Reason], d.Path)
 	}
 
 	if paths := byReason[share.DoubtIgnored]; len(paths) > 0 {
-		findings = append(findings, "a .p2pignore file covers "+formatPaths(paths))
+		findings = append(findings, "a .p2pignore file covers "+FormatPaths(paths))
 	}
 	if paths := byReason[share.DoubtRulesUnknown]; len(paths) > 0 {
-		findings = append(findings, "a .p2pignore file that can't be read may cover "+formatPaths(paths))
+		findings = append(findings, "a .p2pignore file that can't be read may cover "+FormatPaths(paths))
 	}
 	if paths := byReason[share.DoubtExcludedByShare]; len(paths) > 0 {
-		findings = append(findings, "the --exclude of an earlier add covers "+formatPaths(paths))
-	}
-	if len(doubts.Watched) > 0 {
-		findings = append(findings, "the rules of a folder above may cover later files in "+formatPaths(doubts.Watched))
+		findings = append(findings, "the --exclude of an earlier add covers "+FormatPaths(paths))
 	}
 	if paths := byReason[share.DoubtMatched]; len(paths) > 0 {
-		findings = append(findings, "--exclude matches "+formatPaths(paths))
+		findings = append(findings, "--exclude matches "+FormatPaths(paths))
 	}
 	if paths := byReason[share.DoubtBesideExclude]; len(paths) > 0 {
-		findings = append(findings, "--exclude may be meant for "+formatPaths(paths)+" (it takes one value: repeat it, or put a pattern in quotes)")
+		findings = append(findings, "--exclude may be meant for "+FormatPaths(paths)+" (it takes one value: repeat it, or put a pattern in quotes)")
 	}
-	return findings
+	if len(folders) > 0 {
+		findings = append(findings, "such a path is also part of "+FormatPaths(folders))
+	}
+	return strings.Join(findings, "; ")
 }
 
 func formatWildcards(doubts share.Doubts) string {
 	return share.Escape(strings.Join(doubts.Wildcards, " and "))
 }
 
-func formatPaths(paths []string) string {
+// FormatPaths names the first paths as the user would type them, and counts the others.
+func FormatPaths(paths []string) string {
 	var first []string
 	for _, path := range paths[:min(len(paths), pathsNamed)] {
 		first = append(first, share.Escape(RelativePath(path)))

@@ -46,15 +46,16 @@ func chooseByEnter(t testing.TB, typed, excludes []string) (kept []string, scree
 	in.WriteString("\n")
 	con := New(IO{In: &in, Out: &out, Err: &out, Env: func(string) string { return "" }})
 	sharesNothing := func(context.Context, []string) ([]share.SharedDir, error) { return nil, nil }
-	chosen, err := con.ChoosePaths(t.Context(), share.NamedPaths{Paths: paths, Excludes: excludes, ListShared: sharesNothing})
+	following := slices.Repeat([][]string{paths[1:]}, len(excludes)) // each --exclude stands after the first path
+	chosen, err := con.ChoosePaths(t.Context(), share.NamedPaths{Paths: paths, Excludes: excludes, Following: following, ListShared: sharesNothing})
 	if err != nil {
 		return []string{"refused"}, out.String()
 	}
 
-	for _, path := range slices.Sorted(maps.Keys(chosen.Kept)) {
+	for _, path := range slices.Sorted(maps.Keys(chosen)) {
 		entry := filepath.ToSlash(RelativePath(path))
-		if IsDir(path) && len(chosen.Kept[path]) > 0 {
-			entry += fmt.Sprint(chosen.Kept[path])
+		if IsDir(path) && len(chosen[path]) > 0 {
+			entry += fmt.Sprint(chosen[path])
 		}
 		kept = append(kept, entry)
 	}
@@ -92,6 +93,8 @@ func TestChoosePathsAsksOnlyAboutDoubtfulOnes(t *testing.T) {
 		{"unreadable rules", "a.jpg v1/key", "", []string{"v1/.p2pignore=\xff*"}, true, "a.jpg"},
 
 		{"alone", "key.pem", "", []string{ignore}, false, "key.pem"},
+		{"all in an ignored folder", "drafts/1.txt drafts/2.txt", "", []string{ignore, "drafts/2.txt"}, false, "drafts/1.txt drafts/2.txt"},
+		{"before --exclude", "v1/key v1", "v1/tls.pem", nil, false, "v1[/tls.pem] v1/key"},
 		{"a folder alone", "v1", "", []string{ignore}, false, "v1"},
 		{"not covered", "a.jpg public.pem v2", "", []string{ignore, "v2/public.pem", "v2/.hidden.pem"}, false, "a.jpg public.pem v2"},
 		{"covered inside in any case", "a.jpg v1", "", []string{ignore, "v1/.p2pignore=tls.pem"}, false, "a.jpg v1"},

@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/human"
 	"github.com/p2pshare/p2pshare/share"
@@ -71,4 +74,39 @@ func (c *Console) noteExclusion(typed string, isException bool, effect share.Exc
 	case !c.JSON: // a script may expect the result as the only line
 		c.PrintNote("%s %s %s", flag, verb, strings.Join(parts, " and "))
 	}
+}
+
+// excludeValue is the value of an --exclude that may stand between paths.
+type excludeValue struct {
+	*listValue
+	flags       *pflag.FlagSet
+	pathsBefore []int // for each value, the number of arguments that were typed before it
+}
+
+func (v *excludeValue) Set(text string) error {
+	v.pathsBefore = append(v.pathsBefore, v.flags.NArg())
+	return v.listValue.Set(text)
+}
+
+// AddExcludeFlag adds --exclude to a command that takes several paths.
+func AddExcludeFlag(cmd *cobra.Command, to *[]string) {
+	cmd.Flags().Var(&excludeValue{listValue: (*listValue)(to), flags: cmd.Flags()}, "exclude", "leave out this path or `PATTERN` (repeatable)")
+}
+
+// ListPathsAfterExcludes returns share.NamedPaths.Following for a command with AddExcludeFlag.
+func ListPathsAfterExcludes(cmd *cobra.Command) (following [][]string) {
+	args := cmd.Flags().Args()
+	starts := cmd.Flags().Lookup("exclude").Value.(*excludeValue).pathsBefore
+	ends := append(slices.Clone(starts), len(args))[1:]
+
+	var here WorkingDir
+	for i, start := range starts {
+		var paths []string
+		for _, arg := range args[start:ends[i]] {
+			path, _ := here.AbsolutePath(arg) // the command reports the error
+			paths = append(paths, path)
+		}
+		following = append(following, paths)
+	}
+	return following
 }

@@ -61,8 +61,11 @@ func (l *listValue) Type() string { return "stringArray" }
 
 // FlagValues returns all values of a repeatable flag, or the one value of another flag.
 func FlagValues(f *pflag.Flag) []string {
-	if l, ok := f.Value.(*listValue); ok {
-		return *l
+	switch v := f.Value.(type) {
+	case *listValue:
+		return *v
+	case *excludeValue:
+		return *v.listValue
 	}
 	return []string{f.Value.String()}
 }

@@ -51,6 +51,8 @@ func pinFromStdin(con *console.Console, cmd *cobra.Command, req groups.PinReques
 		return fault.Errorf(fault.Usage, "a line of standard input has more than %d bytes", pinLineMax)
 	case readErr != nil:
 		return fmt.Errorf("read standard input: %w", readErr)
+	case err == nil && list.hasLeftOut && list.pinned == 0:
+		con.RecordFailure(fault.Refused)
 	}
 	return err
 }
@@ -80,8 +82,8 @@ type pinList struct {
 	pending []string // lines that were read, and have no result yet
 	isAtEnd bool
 
-	judged    []string // the last line that warnOfDoubts has seen, so that a batch of one line does not stand alone
-	hasWarned bool
+	judged     []string // the last line that dropDoubtfulLines has seen, so that a batch of one line does not stand alone
+	hasLeftOut bool
 
 	mu        sync.Mutex // guards con and the fields below while requests run
 	pinned    int
@@ -111,7 +113,7 @@ func (l *pinList) pinLines(ctx context.Context, use *connect.Session) error {
 		if len(l.pending) == 0 {
 			return nil
 		}
-		if err := l.warnOfDoubts(ctx, use); err != nil {
+		if err := l.dropDoubtfulLines(ctx, use); err != nil {
 			return err
 		}
 
@@ -132,16 +134,28 @@ func (l *pinList) readBatch() {
 	}
 }
 
-// warnOfDoubts prints one warning for the whole list. It can't ask, because the answer would come from the list.
-func (l *pinList) warnOfDoubts(ctx context.Context, use *connect.Session) (err error) {
-	if l.hasWarned {
-		return nil
+// dropDoubtfulLines takes the paths that an exclusion covers out of the pending lines. It can't ask, because the answer would come
+// from the list.
+func (l *pinList) dropDoubtfulLines(ctx context.Context, use *connect.Session) error {
+	paths := makeAbsolutePaths(slices.Concat(l.judged, l.pending))
+	kept, err := l.con.DropDoubtfulPaths(ctx, share.NamedPaths{Paths: paths, Hidden: l.req.Hidden, ListShared: use.SharedDirs})
+	if err != nil {
+		return err
 	}
 
-	paths := makeAbsolutePaths(append(l.judged, l.pending...))
-	l.judged = []string{l.pending[len(l.pending)-1]}
-	l.hasWarned, err = l.con.WarnOfDoubts(ctx, share.NamedPaths{Paths: paths, Hidden: l.req.Hidden, ListShared: use.SharedDirs})
-	return err
+	lines := l.pending
+	l.pending = nil
+	for i, path := range paths[len(l.judged):] {
+		if _, isKept := kept[path]; isKept {
+			l.pending = append(l.pending, lines[i])
+		}
+	}
+
+	l.hasLeftOut = l.hasLeftOut || len(l.pending) < len(lines)
+	if len(l.pending) > 0 {
+		l.judged = []string{l.pending[len(l.pending)-1]}
+	}
+	return nil
 }
 
 type listLine struct {

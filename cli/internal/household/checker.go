@@ -83,9 +83,9 @@ func (k *checker) readScreen(c *command) {
 // updatePromises notes what a daemon and changed files mean for the promises of a device.
 func (k *checker) updatePromises(d *device) {
 	d.hasOldSettings = d.hasOldSettings && slices.ContainsFunc(d.commands, (*command).isRunning)
-	hasDaemon := d.hasDaemon()
 	for _, p := range k.listPromises(func(p *promise) bool { return p.holder == d && p.kind != copyOfShare }) {
-		p.endsWithCommand = p.endsWithCommand && !hasDaemon
+		isTakenOver := p.command != nil && strings.Contains(p.command.screen.String(), "a daemon starts, and continues this")
+		p.endsWithCommand = p.endsWithCommand && !isTakenOver
 		for name, promised := range p.files {
 			now, exists := k.disks[d].files[name]
 			p.isDisturbed = p.isDisturbed || now != promised

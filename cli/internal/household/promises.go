@@ -35,7 +35,7 @@ type promise struct {
 	// limits has the terms of the files in a folder that were promised to fewer people, or with an end.
 	limits map[content]*terms
 
-	endsWithCommand bool // until a daemon runs, or a screen says that it is shared again
+	endsWithCommand bool // unless its screen says that a daemon continues it
 	isWithdrawn     bool // by rm, or by another add of its path
 	isDisturbed     bool // its files or its name have changed, so nobody can count on it
 }

@@ -38,12 +38,6 @@ func (k *checker) readLine(c *command, line string) {
 	if m := extendedPattern.FindStringSubmatch(line); m != nil {
 		k.extendShares(d, strings.Split(m[1], ", "), m[2] != "", m[3] == "beyond")
 	}
-	if m := alsoSharePattern.FindStringSubmatch(line); m != nil {
-		for _, p := range k.listShares(d) {
-			isNamed := strings.Contains(m[1], p.name) || strings.HasSuffix(m[1], " more")
-			p.endsWithCommand = p.endsWithCommand && !isNamed
-		}
-	}
 	if m := sentPattern.FindStringSubmatch(line); m != nil {
 		k.checkSent(c, m[1], m[2])
 	}
@@ -57,7 +51,7 @@ func (k *checker) recordShare(c *command, a added) {
 	root := d.relativePath(c.operands()[1])
 	earlier := k.withdraw(d, root)
 	p := &promise{kind: ownShare, replaces: earlier, holder: d, command: c, madeAt: time.Now(), path: root, root: root, name: a.name, terms: k.readTerms(c, a),
-		files: k.disks[d].files.below(root), limits: map[content]*terms{}, endsWithCommand: c.isRunning()}
+		files: k.disks[d].files.below(root), limits: map[content]*terms{}, endsWithCommand: c.isRunning() && !strings.Contains(c.screen.String(), "also returns with a daemon")}
 	if a.link != "" {
 		p.words = append(p.words, a.link)
 	}

@@ -24,7 +24,6 @@ var (
 	takenOutPattern  = regexp.MustCompile(`(?m)^warning: (?:the offer of )?(.+) (?:is now shared without it|no longer has it)`)
 	removedPattern   = regexp.MustCompile(`(?m)^removed .*\(the file stays at (.*)\)$`)
 	extendedPattern  = regexp.MustCompile(`^shared +(.*?)( and \d+ more)?, also (on|beyond) this network`)
-	alsoSharePattern = regexp.MustCompile(`^note: this device also shares what was added earlier: (.*?);`)
 	sentPattern      = regexp.MustCompile(`^sent +(.+?), [^,]*, to "?(\w+)`)
 	deliveredPattern = regexp.MustCompile(`^delivered to "?(\w+)`)
 	codePattern      = regexp.MustCompile(`\d{4}(-[a-z]+){3,}`)

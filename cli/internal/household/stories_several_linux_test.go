@@ -51,7 +51,7 @@ func TestIgnoreFileReachesIntoSeveralWatchedFolders(t *testing.T) {
 		w.saveFiles(ann, "docs/a.txt site/index.html site/tls.pem site/ca.pem site/drafts/1.txt")
 		w.saveFile(ann, ".p2pignore", "*.pem\n!ca.pem\n/site/drafts/\n")
 
-		w.answerOnce(ann, "add --watch docs site", includeQuestion, "", exitDone)
+		w.expect(ann, exitDone, "add --watch docs site", "left out by .*: drafts/, tls.pem")
 		w.expectDownload(bob, "site", "site/ca.pem", "site/index.html")
 
 		w.saveFiles(ann, "docs/b.txt docs/new.pem")
@@ -109,7 +109,7 @@ func TestNoDoubtAboutEntriesThatAShareAboveLeavesOut(t *testing.T) {
 	})
 }
 
-func TestListForPinGetsOneWarning(t *testing.T) {
+func TestListForPinLeavesIgnoredFilesOut(t *testing.T) {
 	tellStory(t, func(w *world) {
 		ann, nas := w.addServer("ann"), w.addServer("nas")
 		w.createGroup(ann, nas)
@@ -117,10 +117,12 @@ func TestListForPinGetsOneWarning(t *testing.T) {
 		w.saveFile(ann, ".p2pignore", "*.pem\n")
 
 		screen := w.awaitEnd(w.begin(ann, strings.NewReader("a.txt\nkey.pem\ntls.pem\n"), "pin", "-", "--replicas", "2"))
-		if count := strings.Count(screen, "warning: included although a .p2pignore file covers key.pem, tls.pem"); count != 1 {
-			w.t.Errorf("there are %d warnings, want 1:\n%s", count, screen)
+		if count := strings.Count(screen, "left out 2 paths, because a .p2pignore file covers key.pem, tls.pem"); count != 1 {
+			w.t.Errorf("there are %d notes, want 1:\n%s", count, screen)
 		}
-		w.expect(ann, exitDone, "pins", "a.txt", "key.pem", "tls.pem")
+		w.refute(w.expect(ann, exitDone, "pins", "a.txt"), ".pem")
+
+		w.expectOfList(ann, exitRefused, "pin -", "key.pem\ntls.pem\n", "left out 2 paths")
 	})
 }
 
@@ -176,18 +178,18 @@ func TestPinAsksAboutIgnoredPaths(t *testing.T) {
 	}
 }
 
-func TestScriptKeepsSeveralPathsAndGetsOneWarning(t *testing.T) {
+func TestScriptLeavesDoubtfulPathsOutWithOneLine(t *testing.T) {
 	tellStory(t, func(w *world) {
 		ann, bob := w.addServer("ann"), w.addServer("bob")
 		w.saveFiles(ann, "pics/a.jpg pics/1.raw pics/2.raw key.pem")
 		w.saveFile(ann, ".p2pignore", "*.pem\n")
 
-		screen := w.expect(ann, exitDone, "add key.pem pics --exclude pics/1.raw pics/2.raw", "^warning: .*key.pem.*pics/2.raw")
-		if count := strings.Count(screen, "warning:"); count != 1 {
-			w.t.Errorf("there are %d warnings, want 1:\n%s", count, screen)
+		screen := w.expect(ann, exitDone, "add key.pem pics --exclude pics/1.raw pics/2.raw -q", "^note: left out .*key.pem.*pics/2.raw")
+		if count := strings.Count(screen, "\n"); count != 1 {
+			w.t.Errorf("there are %d lines, want 1:\n%s", count, screen)
 		}
 
-		w.expectDownload(bob, "pics", "pics/2.raw", "pics/a.jpg")
-		w.expectDownload(bob, "key.pem", "key.pem")
+		w.expectDownload(bob, "pics", "pics/a.jpg")
+		w.expect(bob, exitNotFound, "get key.pem")
 	})
 }

@@ -81,11 +81,10 @@ func (f *uiFlags) run(con *console.Console, cmd *cobra.Command, args []string) e
 }
 
 func runUI(con *console.Console, cmd *cobra.Command, browser bool) error {
-	request := control.StayRequest{Activity: "running the web interface", OnlyEarlier: true}
 	return connect.RunWithRestarts(con, cmd, func(ctx context.Context, s *config.Settings, again bool) (up bool, err error) {
 		c := &connect.StayingCommand{
 			Need:    connect.NeedSharing,
-			Request: request,
+			Request: control.StayRequest{Activity: "running the web interface"},
 			Begin: func(ctx context.Context, use *connect.Session) error {
 				if again { // after a restart, the open web interface is still logged in
 					return nil
@@ -115,7 +114,6 @@ func runUI(con *console.Console, cmd *cobra.Command, browser bool) error {
 			},
 		}
 		err = connect.RunAndStay(ctx, con, s, c)
-		request.Beside = c.Request.Beside // a restart resumes no further shares
 		return c.Noticed, err
 	})
 }

@@ -87,7 +87,7 @@ read the files. Wrong codes do not end such an offer.`,
 	flags.StringVar(&f.To, "to", "", "send to `WHO`: a contact, a device's name, address or ID, or the code of receive --link")
 	flags.StringVar(&f.Text, "text", "", "send this `TEXT`, alone or with files")
 	flags.StringVar(&f.name, "name", "", "`NAME` for standard input (default: stdin)")
-	console.AddListFlag(cmd, &f.exclude, "exclude", "leave out this path or `PATTERN` (repeatable)")
+	console.AddExcludeFlag(cmd, &f.exclude)
 	flags.IntVar(&f.Receivers, "receivers", 1, "`NUMBER` of people that may use the code")
 	f.expire = time.Hour
 	console.AddSpanFlag(cmd, &f.expire, "expire", "end it after this `SPAN`, such as 3d (default 1h)")
@@ -121,7 +121,7 @@ func runSend(con *console.Console, cmd *cobra.Command, paths []string, f sendFla
 	if err != nil {
 		return err
 	}
-	if err := applyExclusions(ctx, con, s, f.exclude, &req); err != nil {
+	if err := applyExclusions(cmd, con, s, f.exclude, &req); err != nil {
 		return err
 	}
 	if f.To != "" || f.Leave {
@@ -280,13 +280,13 @@ func makeSendRequest(ctx context.Context, con *console.Console, paths []string, 
 }
 
 // applyExclusions gives each path of req its own patterns, and drops the paths that are left out whole.
-func applyExclusions(ctx context.Context, con *console.Console, s *config.Settings, typed []string, req *offers.SendRequest) error {
-	chosen, err := con.ChoosePaths(ctx, share.NamedPaths{Paths: req.Paths, Excludes: typed, ListShared: overlap.NewLister(con, s)})
+func applyExclusions(cmd *cobra.Command, con *console.Console, s *config.Settings, typed []string, req *offers.SendRequest) error {
+	named := share.NamedPaths{Paths: req.Paths, Excludes: typed, Following: console.ListPathsAfterExcludes(cmd), ListShared: overlap.NewLister(con, s)}
+	kept, err := con.ChoosePaths(cmd.Context(), named)
 	if err != nil {
 		return err
 	}
 
-	kept := chosen.Kept
 	req.Paths = slices.DeleteFunc(req.Paths, func(path string) bool {
 		_, isKept := kept[path]
 		return !isKept

@@ -30,7 +30,6 @@ type addFlags struct {
 	control.AddRequest // without the path
 	exit               bool
 	link               bool
-	dropsRestrictions  bool
 	expire             time.Duration
 	extend             string
 }
@@ -48,9 +47,8 @@ p2pshare rm.
 If a daemon runs, the command returns when the files are hashed and recorded.
 Otherwise it shows who downloads them; with --exit it only records them, for a
 daemon that starts later. Announcing many names to other networks takes longer,
-and a note says so. With -v it always prints the link and the content ID. After
-Ctrl-C, only the next start of daemon, bootstrap or ui shares the files again, and
-no farther than before. p2pshare rm removes a share permanently.
+and a note says so. With -v it always prints the link and the content ID. A daemon
+that starts while the command runs takes its shares over.
 
 A share that is "on this network" is suspended while the device is on another
 network, and stays local if the device joins a wider network. It goes farther
@@ -60,7 +58,7 @@ A folder is shared without its hidden files. Files that can't be shared, or that
 are restricted to fewer people, are left out and listed, and the exit code is
 12. Files left out by --exclude or by a .p2pignore file do not count as errors.
 Both follow the rules of .gitignore, including ** and !. Put patterns in quotes.
-Among several PATHs, add asks about those that these rules seem to leave out.
+Among several PATHs, add leaves out those that these rules cover, unless you agree.
 
 With --watch the share follows the disk: when files are edited, moved, added or
 deleted, others get the new version under the same name. This takes seconds where
@@ -72,7 +70,7 @@ you add the path without --watch, or remove it.`,
   p2pshare add --name holiday --exclude '*.tmp' ~/pictures/2024`,
 		Args: checkAddArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if cmd.Flags().Changed("extend") {
+			if len(args) == 0 {
 				return runExtend(con, cmd, f.extend)
 			}
 			return runAdd(con, cmd, args, f)
@@ -83,15 +81,15 @@ you add the path without --watch, or remove it.`,
 	flags.StringVar(&f.Name, "name", "", "share under this `NAME` instead of the path's own")
 	flags.BoolVar(&f.exit, "exit", false, "record the files and return; a daemon shares them later")
 	flags.BoolVar(&f.Hidden, "hidden", false, "include hidden files and folders")
-	console.AddListFlag(cmd, &f.Exclude, "exclude", "leave out this path or `PATTERN` (repeatable)")
+	console.AddExcludeFlag(cmd, &f.Exclude)
 	console.AddListFlag(cmd, &f.Mirrors, "mirror", "tell others that this `URL` also has the file (repeatable)")
 	flags.StringVar(&f.Note, "note", "", "one line of `TEXT` that others see beside the name")
 	flags.BoolVar(&f.Scope.LANOnly, "lan-only", false, "announce and serve on the local network only")
 	console.AddListFlag(cmd, &f.To, "to", "share only with `WHO`: a contact, a device on this network, or a device ID (repeatable)")
 	flags.BoolVar(&f.Scope.Unlisted, "unlisted", false, "list it nowhere: others need its exact name or ID")
 	console.AddSpanFlag(cmd, &f.expire, "expire", "remove the share after this `SPAN`, such as 3d")
-	flags.BoolVar(&f.dropsRestrictions, "drop-restrictions", false, "do not keep the earlier --to, --lan-only, --unlisted, --expire and --exclude")
-	flags.StringVar(&f.extend, "extend", "", "without PATH: `WHERE` suspended and local shares may also go: here, anywhere or no")
+	flags.BoolVar(&f.DropRestrictions, "drop-restrictions", false, "do not keep the earlier --to, --lan-only, --unlisted, --expire and --exclude")
+	flags.StringVar(&f.extend, "extend", "", "`WHERE` suspended and local shares may also go: here, anywhere or no; with PATH, only here")
 	flags.BoolVar(&f.Watch, "watch", false, "also share later changes")
 	flags.BoolVar(&f.link, "link", false, "also print a link that opens in any browser; needs the setting web_page")
 	config.AddPartialOKFlag(cmd)
@@ -121,7 +119,7 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 	if err != nil {
 		return err
 	}
-	requests, err = f.applyExclusions(cmd.Context(), con, s, requests)
+	requests, err = f.applyExclusions(cmd, con, s, requests)
 	if err != nil {
 		return err
 	}
@@ -143,7 +141,7 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 	}
 
 	s.AddsShares = true
-	adder := &pathAdder{con: con, settings: s, pending: requests, shared: map[string]bool{}}
+	adder := &pathAdder{con: con, settings: s, pending: requests, shared: map[string]bool{}, lasting: map[string]bool{}, ownFlags: listOwnFlags(cmd)}
 	show.shared = adder.shared
 	if f.exit {
 		return connect.Run(cmd.Context(), con, s, connect.NeedHome, adder.addPending)
@@ -185,22 +183,15 @@ func runAdd(con *console.Console, cmd *cobra.Command, paths []string, f addFlags
 		Watch: func(_ context.Context, _ *connect.Session, events <-chan api.Event) error {
 			return show.printEvents(events, adder.until)
 		},
-		Leave: func(_ *connect.Session, last control.Staying) {
-			switch {
-			case len(adder.shared) == 0:
-			case len(added) == 1:
-				noteSharesRemain(con, adder.last.Name)
-			default:
-				noteSharesRemain(con, "")
-			}
-		},
+		Leave: func(*connect.Session) { adder.noteEnd() },
 	})
 }
 
 func (f *addFlags) setTerms(con *console.Console, cmd *cobra.Command) error {
+	f.ExtendHere = f.extend == string(share.ExtendHere)
 	f.RefuseTakenName = con.IsInteractive()
 	switch {
-	case f.dropsRestrictions:
+	case f.DropRestrictions:
 	case con.IsInteractive():
 		f.IfRestricted = control.RefuseIfRestricted
 	default:
@@ -290,20 +281,19 @@ func (f *addFlags) makeRequests(cmd *cobra.Command, paths []string) ([]control.A
 }
 
 // applyExclusions gives each request its own patterns, and drops the requests whose paths are left out whole.
-func (f *addFlags) applyExclusions(ctx context.Context, con *console.Console, s *config.Settings, requests []control.AddRequest) (kept []control.AddRequest, _ error) {
-	named := share.NamedPaths{Excludes: f.Exclude, Hidden: f.Hidden, Watch: f.Watch, ListShared: overlap.NewLister(con, s)}
+func (f *addFlags) applyExclusions(cmd *cobra.Command, con *console.Console, s *config.Settings, requests []control.AddRequest) (kept []control.AddRequest, _ error) {
+	named := share.NamedPaths{Excludes: f.Exclude, Following: console.ListPathsAfterExcludes(cmd), IsShare: true, Hidden: f.Hidden, ListShared: overlap.NewLister(con, s)}
 	for _, req := range requests {
 		named.Paths = append(named.Paths, req.Path)
 	}
-	chosen, err := con.ChoosePaths(ctx, named)
+	chosen, err := con.ChoosePaths(cmd.Context(), named)
 	if err != nil {
 		return nil, err
 	}
 
 	for _, req := range requests {
-		if own, isKept := chosen.Kept[req.Path]; isKept {
+		if own, isKept := chosen[req.Path]; isKept {
 			req.Exclude = own
-			req.OuterRules = chosen.ObeysRules && f.Watch
 			kept = append(kept, req)
 		}
 	}

@@ -29,6 +29,9 @@ func (p *pathAdder) printBriefly(e *control.Added, audience string, wantsWebLink
 
 // printOrHold prints an event of a request. In brief output a note waits for printHeldNotes, so that the result comes first.
 func (p *pathAdder) printOrHold(show *console.Progress, e api.Event) {
+	if p.printIfKept(show, e) {
+		return
+	}
 	if note, ok := e.(*api.Note); ok && p.con.IsBrief() {
 		p.notes = append(p.notes, note)
 		return
@@ -71,6 +74,9 @@ func (p *pathAdder) printHowToGet(use *connect.Session) {
 		until = con.OutStyle().Bold("p2pshare rm NAME")
 	} else if p.settings.Stays && !hasFailed {
 		until = "Ctrl-C"
+	}
+	if hello.Temporary && len(p.lasting) > 0 {
+		until += "; what you have added earlier also returns with a daemon, until " + con.OutStyle().Bold("p2pshare rm NAME")
 	}
 	if !e.Until.IsZero() {
 		until = offers.Clock(e.Until, time.Now()) + " or " + until

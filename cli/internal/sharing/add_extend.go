@@ -13,14 +13,14 @@ import (
 // declineExtension is the value of add --extend that leaves all shares as they are, and ends the questions about them.
 const declineExtension = "no"
 
-// checkAddArgs demands paths, except with --extend, which is about shares that exist.
+// checkAddArgs demands paths, except with --extend, which is then about all shares that wait.
 func checkAddArgs(cmd *cobra.Command, args []string) error {
 	if !cmd.Flags().Changed("extend") {
 		return console.ExpectArgs("at least one PATH", 1, -1)(cmd, args)
 	}
-	if len(args) > 0 {
-		return console.UsageError(cmd, "--extend takes no PATH, because it is about all shares that wait").
-			WithHint("to share one of them here, add it again without --extend")
+	if to, _ := cmd.Flags().GetString("extend"); len(args) > 0 && to != string(share.ExtendHere) {
+		return console.UsageError(cmd, "with a PATH, --extend takes only here").
+			WithHint("to share it on every network, run p2pshare rm PATH, and add it again")
 	}
 	return nil
 }

@@ -39,8 +39,12 @@ type pathAdder struct {
 
 	command    string           // see control.AddTerms; empty with --exit
 	shared     map[string]bool  // the paths that were added
+	lasting    map[string]bool  // those of them that were already shared until rm
 	restricted []restrictedPath // the paths about which the user must be asked
-	takingName []takenName      // the same for names
+	takingName []refusedPath    // the same for names
+	elsewhere  []refusedPath    // the same for shares of another network
+	private    []string         // the paths that were not added, because they are for the user only
+	ownFlags   []string         // the flags that a command must repeat to add a path as this one does
 }
 
 // restrictedPath is a request that would drop restrictions of an earlier share.
@@ -49,8 +53,8 @@ type restrictedPath struct {
 	soFar   string // describes these restrictions
 }
 
-// takenName is a request that would give its path the name of another share.
-type takenName struct {
+// refusedPath is a request that needs the consent of the user.
+type refusedPath struct {
 	request control.AddRequest
 	refusal *fault.Error
 }
@@ -71,7 +75,10 @@ func (p *pathAdder) addPending(ctx context.Context, use *connect.Session) error 
 			err = p.askAboutRestrictions(ctx)
 		case len(p.takingName) > 0:
 			err = p.askAboutName(ctx)
+		case len(p.elsewhere) > 0:
+			err = p.askAboutNetwork(ctx)
 		default:
+			p.reportPrivate()
 			return nil
 		}
 		if err != nil {
@@ -125,13 +132,11 @@ func (p *pathAdder) askAboutRestrictions(ctx context.Context) error {
 	question := fmt.Sprintf("%s: %s.\n%s [Y/n] ", what, first.soFar, keep)
 
 	answer, _ := p.con.Ask(ctx, bufio.NewReaderSize(p.con.IO.In, console.AnswerMax), question) // only a clear no drops them
-	choice := control.KeepRestrictions
-	if slices.Contains([]string{"n", "no"}, strings.ToLower(answer)) {
-		choice = ""
-	}
+	drops := slices.Contains([]string{"n", "no"}, strings.ToLower(answer))
 
 	for i := range p.pending {
-		p.pending[i].IfRestricted = choice
+		p.pending[i].IfRestricted = control.KeepRestrictions
+		p.pending[i].DropRestrictions = drops
 		p.pending[i].AddsPeople = namesPeople
 	}
 	return ctx.Err()
@@ -247,6 +252,9 @@ func (p *pathAdder) reportAdded(ctx context.Context, req control.AddRequest, add
 	case err == nil:
 		p.last = *added
 		p.shared[added.Path] = true
+		if !added.EndsWithCommand {
+			p.lasting[added.Path] = true
+		}
 		p.recordExpiry(added.Until)
 		p.count++
 		p.printAdded(added, req.WebPage != "")
@@ -260,7 +268,11 @@ func (p *pathAdder) reportAdded(ctx context.Context, req control.AddRequest, add
 	case fault.Of(err).Kind == control.KindDropsRestrictions:
 		p.restricted = append(p.restricted, restrictedPath{req, fault.Of(err).Message})
 	case fault.Of(err).Kind == control.KindNameTaken:
-		p.takingName = append(p.takingName, takenName{req, fault.Of(err)})
+		p.takingName = append(p.takingName, refusedPath{req, fault.Of(err)})
+	case fault.Of(err).Kind == control.KindNotServedHere:
+		p.elsewhere = append(p.elsewhere, refusedPath{req, fault.Of(err)})
+	case fault.Of(err).Kind == control.KindStaysPrivate:
+		p.private = append(p.private, req.Path)
 	case req.Name == "" && len(req.Mirrors) == 0:
 		con.ReportError(console.AddMissingPathHint(req.Path, console.WithHint(err, "share it under another name with --name NAME", fault.Usage)))
 	default:

@@ -3,8 +3,8 @@ package sharing
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/control"
@@ -229,17 +229,21 @@ func printShareChange(con *console.Console, e *control.Changed) {
 	}
 }
 
-// noteSharesRemain prints what becomes of the shares when a command that has served them ends. name is the share that the
-// command has added, or "" if there are several.
-func noteSharesRemain(con *console.Console, name share.Name) {
-	what := "these files"
-	rm := "NAME"
-	if name != "" {
-		what = share.Escape(string(name))
-		rm = fault.QuoteForShell(string(name))
-		if strings.HasPrefix(string(name), "-") {
-			rm = "-- " + rm
+// noteEnd is called after Ctrl-C. It names the shares that don't end there, because they were added earlier.
+func (p *pathAdder) noteEnd() {
+	lasting := slices.DeleteFunc(slices.Sorted(maps.Keys(p.lasting)), func(path string) bool { return !p.shared[path] })
+	if len(lasting) == 0 {
+		if len(p.shared) > 0 {
+			p.con.PrintNote("this command has stopped sharing")
 		}
+		return
 	}
-	con.PrintNote("this command has stopped sharing; starting the daemon or the web interface shares %s again; to prevent that, run p2pshare rm %s", what, rm)
+
+	what := p.con.TildePath(lasting[0])
+	rm := fault.QuoteForShell(lasting[0])
+	if len(lasting) > 1 {
+		what += fmt.Sprintf(" and %d more", len(lasting)-1)
+		rm = "PATH"
+	}
+	p.con.PrintNote("this command has stopped sharing; a daemon shares %s again, as you have chosen earlier; to end that: p2pshare rm %s", what, rm)
 }

@@ -111,7 +111,7 @@ func runFollow(con *console.Console, cmd *cobra.Command, req control.FollowReque
 		Watch: func(ctx context.Context, use *connect.Session, events <-chan api.Event) error {
 			return printFollowedChanges(ctx, con, use, events, printed)
 		},
-		Leave: func(use *connect.Session, _ control.Staying) {
+		Leave: func(use *connect.Session) {
 			connect.NoteFolderContinues(con, use, "follow", req.Dir)
 		}})
 }

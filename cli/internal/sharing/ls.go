@@ -243,7 +243,7 @@ func scopeText(l control.Listed, devices human.Devices) string {
 	case l.Scope.LANOnly, l.Standing == share.StandingNearby && l.Download:
 		limits = append(limits, "lan only")
 	case l.Standing == share.StandingNearby:
-		limits = append(limits, "lan only until you add it again")
+		limits = append(limits, "lan only until you extend it")
 	}
 	if !l.Until.IsZero() {
 		limits = append(limits, "until "+offers.Clock(l.Until, time.Now()))

@@ -233,7 +233,7 @@ func startSyncing(con *console.Console, cmd *cobra.Command, req control.SyncRequ
 		},
 		Watch:      w.watchFoldersAndInput,
 		WithDaemon: w.awaitDevice,
-		Leave:      func(use *connect.Session, _ control.Staying) { connect.NoteFolderContinues(con, use, "sync", dir) },
+		Leave:      func(use *connect.Session) { connect.NoteFolderContinues(con, use, "sync", dir) },
 	})
 }
 

@@ -130,7 +130,7 @@ function makeRow(share) {
 // addAgain shares a path with the settings of an existing share, except for changes.
 function addAgain(share, changes) {
   const { path, name, scope, mirrors, note, exclude, hidden } = share
-  return addPath({ path, name, scope, mirrors, note, exclude, hidden, watch: !!share.watch, continues: path, ...changes }, visible(name))
+  return addPath({ path, name, scope, mirrors, note, exclude, hidden, watch: !!share.watch, continues: path, drop_restrictions: true, ...changes }, visible(name))
 }
 
 async function shareAnew(share, name) {

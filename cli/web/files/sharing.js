@@ -33,7 +33,7 @@ export const drawAudience = () => audience.draw()
 
 // take copies dropped or chosen files into the folder and shares the copies.
 export async function take(dropped) {
-  const terms = { scope: audience.readScope(), refuse_taken_name: true } // read it now, because the user may change it for the next files
+  const terms = { scope: audience.readScope(), if_restricted: 'refuse', refuse_taken_name: true } // read it now, because the user may change it for the next files
   let some = await things($('sharing'), dropped)
   const again = some.filter(thing => known.some(share => share.name === thing.name && share.size === thing.size))
   if (again.length && !await ask(t.shareTwice(title(again), again.length), t.shareTwiceMeans, t.shareTwiceYes)) {
@@ -80,9 +80,9 @@ async function run(things, terms, row, signal) {
       } else if (now.size) {
         await post('shares/many', { paths: [...now.keys()], ...terms }, line => {
           if (line.event === 'warning') tell(said(line))
-          if (line.event === 'outcome' && line.error?.kind !== 'name_taken') settle(now.get(line.path), line.error)
+          if (line.event === 'outcome' && !consents[line.error?.kind]) settle(now.get(line.path), line.error)
         }, signal)
-        for (const thing of [...now.values()]) { // their names are in use
+        for (const thing of [...now.values()]) { // they need the user's consent
           if (await add({ path: thing.root, ...terms }, row, signal)) settle(thing)
           else now.delete(thing.root)
         }
@@ -109,6 +109,13 @@ async function run(things, terms, row, signal) {
   if (shared && things.length > 1) tell(shared < things.length ? t.someShared(shared, things.length) : t.allShared(title(things)))
   if (failed.length) row.fail(missing(failed), failed, () => shareAll(things.filter(thing => !thing.shared), terms))
   else row.end()
+}
+
+/** @type {Record<string, object>} for each kind of refusal, the fields of a request to which the user has agreed */
+const consents = {
+  drops_restrictions: { drop_restrictions: true },
+  not_served_here: { extend_here: true },
+  name_taken: { refuse_taken_name: undefined }
 }
 
 const togetherMax = 100 // paths per request
@@ -143,7 +150,7 @@ async function add(request, row, signal) {
       if (line.event === 'warning') tell(said(line))
     }, signal)
   } catch (error) {
-    const agreed = { drops_restrictions: { if_restricted: undefined }, name_taken: { refuse_taken_name: undefined } }[error.kind]
+    const agreed = consents[error.kind]
     if (!agreed) throw error
     if (await ask(t.shareAnywayAsk(visible(request.path)), said(error), t.shareAnyway)) return add({ ...request, ...agreed }, row, signal)
   }

@@ -1,3 +1,5 @@
+// Package terms decides on which terms a request offers files, as functions of plain values: how long an offer lasts, and which
+// options go together. The handlers look up the facts, and pass the results to the library, which enforces them.
 package terms
 
 import (

@@ -31,36 +31,36 @@ import (
 
 // Options has the same fields as share.AddOptions, which documents them.
 type Options struct {
-	Name        string
-	Hidden      bool
-	Exclude     []string
-	OuterRules  bool
-	Scope       report.Scope
-	Term        report.Term
-	Area        report.Area
-	HeldBack    report.Network
-	Mirrors     []string
-	Note        string
-	Watch       bool
-	Narrow      bool
-	MovedFrom   string
-	Lstat       func(path string) (fs.FileInfo, error)
-	Progress    func(report.Progress)
-	Warn        func(string)
-	WarnMessage func(report.Message)
+	Name             string
+	Hidden           bool
+	Exclude          []string
+	DropRestrictions bool
+	Scope            report.Scope
+	Term             report.Term
+	Area             report.Area
+	HeldBack         report.Network
+	Mirrors          []string
+	Note             string
+	Watch            bool
+	Narrow           bool
+	MovedFrom        string
+	Lstat            func(path string) (fs.FileInfo, error)
+	Progress         func(report.Progress)
+	Warn             func(string)
+	WarnMessage      func(report.Message)
 }
 
 // Add shares the file or directory at path; see Library.Add of package share.
 func (ad *Adder) Add(ctx context.Context, path string, o Options) (report.Share, error) {
 	o.Lstat = nil
-	ad.readSpellings(path)
+	ad.ReadSpellings(path)
 	job := &addJob{adder: ad, path: path, options: o.readExclusionsFor(path)}
 	s, _, err := job.addPathForUser(ctx)
 	return s, err
 }
 
-// readSpellings calls Catalog.ReadSpellings for paths that may be relative.
-func (ad *Adder) readSpellings(paths ...string) {
+// ReadSpellings calls Catalog.ReadSpellings for paths that may be relative.
+func (ad *Adder) ReadSpellings(paths ...string) {
 	absolute := make([]string, len(paths))
 	for i, path := range paths {
 		absolute[i], _ = filepath.Abs(spelling.Disambiguate(path)) // the job reports the error
@@ -328,7 +328,7 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 	if err := a.loadRestrictions(); err != nil {
 		return report.Share{}, err
 	}
-	s.Term = a.adder.Access.Terms.Now().KeepRunningCommands(a.previous.Term, s.Term)
+	s.Term = a.adder.Access.Terms.Now().ContinueTerm(a.previous, s.Term)
 	if a.options.Narrow {
 		why, err := a.findPathRestriction(a.path)
 		if err != nil {

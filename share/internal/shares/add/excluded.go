@@ -10,6 +10,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/exclusion"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // This file connects a job with package exclusion, which decides what stays out of its directory.
@@ -23,17 +24,13 @@ type exclusions struct {
 
 // loadExclusions needs a.previous.
 func (a *addJob) loadExclusions() (err error) {
-	q := exclusion.Query{Dir: a.path}
+	q := exclusion.Query{Dir: a.path, IsShare: a.owner.IsZero() || a.owner.Kind == report.OwnerLink, HasEnded: a.adder.Access.Terms.Now().HasEnded}
 	isNewShare := a.owner.IsZero() && a.updatedKey == 0
 	if !isNewShare {
 		q.Kept, err = a.adder.loadInherited(a.previous)
 		if err != nil {
 			return err
 		}
-	}
-
-	if a.options.OuterRules {
-		q.Kept = append(q.Kept, exclusion.ListOuter(a.adder.Catalog, a.path)...)
 	}
 
 	isComparison := !a.owner.IsZero() && a.updatedKey != 0 // it asks whether the user has changed a file, not a rule
@@ -47,7 +44,6 @@ func (a *addJob) loadExclusions() (err error) {
 		if err != nil {
 			return err
 		}
-		q.Refreshed = a.updatedKey
 		q.Own = &catalog.Exclusion{Dir: a.path, Patterns: a.options.Exclude, Places: earlier.Places}
 		a.places = exclusion.UpdatePlaces(*q.Own)
 		q.Own.Places = a.places

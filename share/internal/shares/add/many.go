@@ -44,7 +44,7 @@ func (ad *Adder) AddMany(ctx context.Context, paths []string, o Options) []Outco
 	o.Mirrors = nil
 	o.Warn = nil
 	o.WarnMessage = nil
-	ad.readSpellings(paths...)
+	ad.ReadSpellings(paths...)
 	all := make([]Outcome, len(paths))
 	var rest []int
 	var err error

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -19,7 +18,7 @@ func (ad *Adder) FindNameHolder(path string, o Options) (holder report.Share, fo
 	}
 	// The error is ignored, because adding fails as well if the catalog can't be read.
 	newest, ok, _ := ad.Catalog.FindByName(name.Digest(), func(r catalog.Record) bool {
-		isServed := r.HeldBack == o.HeldBack && !r.Term.HasExpired(time.Now())
+		isServed := r.HeldBack == o.HeldBack && !ad.Access.Terms.Now().HasEnded(r.Term)
 		isForOthers := r.Own && !r.Kept
 		return isServed && isForOthers && haveCommonPeople(r.Scope, o.Scope)
 	})

@@ -18,7 +18,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/shares/add"
-	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/store/access"
 	"github.com/p2pshare/p2pshare/share/internal/store/exclusion"
 	"github.com/p2pshare/p2pshare/share/internal/store/symlinks"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
@@ -40,7 +40,8 @@ type Selection struct {
 }
 
 // AddOptionsOfShare returns s with the exclusions of the user's shares, and with the hidden files if the share of path has them.
-func (s Selection) AddOptionsOfShare(c *catalog.Catalog, path string) (Selection, error) {
+func (s Selection) AddOptionsOfShare(rules *access.Rules, path string) (Selection, error) {
+	c := rules.Catalog
 	c.ReadSpellings(path)
 	shared, _, err := c.ByPath(c.PathOfShare(path))
 	if err != nil {
@@ -49,13 +50,13 @@ func (s Selection) AddOptionsOfShare(c *catalog.Catalog, path string) (Selection
 	how, _ := add.OptionsOf(shared)
 	s.Hidden = s.Hidden || how.Hidden
 
-	s.Rules, err = exclusion.Find(c, exclusion.Query{Dir: path})
+	s.Rules, err = exclusion.Find(c, exclusion.Query{Dir: path, HasEnded: rules.Terms.Now().HasEnded})
 	return s, err
 }
 
 // SealAsShared is like Seal, but leaves out what the user's shares exclude.
-func SealAsShared(ctx context.Context, c *catalog.Catalog, path string, chosen Selection, w io.Writer, progress func(report.Progress)) (seal.Head, *report.Problems, error) {
-	chosen, err := chosen.AddOptionsOfShare(c, path)
+func SealAsShared(ctx context.Context, rules *access.Rules, path string, chosen Selection, w io.Writer, progress func(report.Progress)) (seal.Head, *report.Problems, error) {
+	chosen, err := chosen.AddOptionsOfShare(rules, path)
 	if err != nil {
 		return seal.Head{}, nil, err
 	}

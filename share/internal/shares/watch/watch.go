@@ -63,8 +63,10 @@ type Result struct {
 var ErrWhole = errors.New("the whole share must be scanned")
 
 type Config struct {
-	Catalog *catalog.Catalog
-	Silence *disk.StallTracker
+	// HasEnded reports whether a share with a term is never served again. Such a share is not watched.
+	HasEnded func(report.Term) bool
+	Catalog  *catalog.Catalog
+	Silence  *disk.StallTracker
 	// Scan brings the share at path up to date. If the argument files is not nil, only these files may have changed,
 	// and Scan returns ErrWhole if it can't visit them alone. It calls enter before it reads a directory. It
 	// returns catalog.ErrReplaced when path is not a watched share any more.
@@ -250,7 +252,7 @@ func (w *Watcher) reloadWatchedShares(ctx context.Context, collecting *sync.Wait
 			w.Log.Warn("reading the watched shares failed", "err", err)
 			return
 		}
-		if r.Watch != nil {
+		if r.Watch != nil && (r.Term.IsZero() || !w.HasEnded(r.Term)) {
 			now[r.Path] = r
 		}
 	}

@@ -155,7 +155,7 @@ func (a Asker) isServed(r catalog.Record) bool {
 	case report.StandingNearby:
 		return (a.isLocalFor(r.Share) && a.isIn(now, r.Area)) || mayBePinned
 	case report.StandingPaused, report.StandingStopped, report.StandingResting:
-		return mayBePinned
+		return mayBePinned && !now.HasEnded(r.Term)
 	}
 	return false
 }

@@ -13,7 +13,7 @@ import (
 type Situation struct {
 	Now      time.Time
 	IsPaused bool
-	Resumes  bool // it also serves the shares of commands that have ended, as a daemon does
+	Resumes  bool // it also serves the shares of kept commands, as a daemon does
 	GoesFar  bool // it uses a bootstrap peer, the IPFS network, or a port of the router
 
 	// IsInWideDHT may be nil. A peer that does not go far is in that DHT after it has dialled a relay.
@@ -22,14 +22,14 @@ type Situation struct {
 	Networks []node.LocalNetwork // the local networks that its machine is on
 	Changes  int                 // number of calls of Terms.Reconsider
 
-	Commands  map[string]Command
-	PassedOn  map[string][]string // the commands that pass on a download, by its path
-	Unresumed map[string]bool     // the commands to which Resumes does not apply
+	Commands map[string]Command
+	PassedOn map[string][]string // the commands that pass on a download, by its path
 }
 
 // Command is what is known about an entry of report.Term.Commands. The zero value allows the least.
 type Command struct {
 	IsRunning  bool
+	IsKept     bool // a daemon has taken it over, or a release up to 0.7.0 has run it, so its shares outlast it
 	MayGoFar   bool // its first peer went far when it began
 	ReachedFar bool // its user was told that its shares can be downloaded from anywhere
 }
@@ -72,10 +72,18 @@ func (s Situation) JudgeRecord(r catalog.Record) report.Standing {
 }
 
 func (s Situation) hasStopped(t report.Term) bool {
-	if len(t.Commands) == 0 || s.anyCommand(t, func(c Command) bool { return c.IsRunning }) {
-		return false
-	}
-	return !s.Resumes || slices.ContainsFunc(t.Commands, func(id string) bool { return s.Unresumed[id] })
+	isServed := func(c Command) bool { return c.IsRunning || (c.IsKept && s.Resumes) }
+	return len(t.Commands) > 0 && !s.anyCommand(t, isServed)
+}
+
+// EndsWithCommands reports whether a share ends when the last of its commands does.
+func (s Situation) EndsWithCommands(t report.Term) bool {
+	return len(t.Commands) > 0 && !s.anyCommand(t, func(c Command) bool { return c.IsKept })
+}
+
+// HasEnded reports whether no peer will serve a share again, although it still has a record.
+func (s Situation) HasEnded(t report.Term) bool {
+	return t.HasExpired(s.Now) || (s.EndsWithCommands(t) && s.hasStopped(t))
 }
 
 // HasReachedFar reports whether a share may leave the local network after its commands have ended.
@@ -109,14 +117,20 @@ func (s Situation) AsAnnounced(r catalog.Record) catalog.Record {
 	return r
 }
 
-// KeepRunningCommands returns the term of a path that another command adds again. The share must not stop while the screen of
-// an earlier command still promises it.
-func (s Situation) KeepRunningCommands(earlier, now report.Term) report.Term {
-	if len(now.Commands) == 0 {
+// ContinueTerm returns the term of a path that a command adds again. The share must not end while the screen of an earlier
+// command still promises it.
+func (s Situation) ContinueTerm(earlier catalog.Record, now report.Term) report.Term {
+	isInForce := earlier.Own && !earlier.Kept && !s.HasEnded(earlier.Term)
+	if len(now.Commands) == 0 || !isInForce {
 		return now
 	}
-	for _, id := range earlier.Commands {
-		if s.Commands[id].IsRunning && !slices.Contains(now.Commands, id) {
+	if len(earlier.Term.Commands) == 0 {
+		now.Commands = nil
+	}
+
+	for _, id := range earlier.Term.Commands {
+		c := s.Commands[id]
+		if (c.IsRunning || c.IsKept) && !slices.Contains(now.Commands, id) {
 			now.Commands = append(slices.Clip(now.Commands), id)
 		}
 	}

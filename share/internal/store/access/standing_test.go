@@ -12,7 +12,8 @@ import (
 
 func TestCommandsDecideHowFarAShareIsServed(t *testing.T) {
 	t.Parallel()
-	commands := map[string]Command{"runs": {IsRunning: true}, "ipfs": {IsRunning: true, MayGoFar: true}, "far": {ReachedFar: true}}
+	commands := map[string]Command{"runs": {IsRunning: true}, "ipfs": {IsRunning: true, MayGoFar: true}, "far": {ReachedFar: true},
+		"kept": {IsKept: true}, "kept-far": {IsKept: true, ReachedFar: true}}
 	for name, c := range map[string]struct {
 		now      Situation
 		commands string
@@ -21,8 +22,10 @@ func TestCommandsDecideHowFarAShareIsServed(t *testing.T) {
 		"its add runs":                {Situation{}, "runs", report.StandingServed},
 		"its add has ended":           {Situation{}, "far", report.StandingStopped},
 		"one of two adds has ended":   {Situation{}, "ended runs", report.StandingServed},
-		"resumed":                     {Situation{Resumes: true}, "ended", report.StandingNearby},
-		"resumed, and was anywhere":   {Situation{Resumes: true}, "far", report.StandingServed},
+		"resumed":                     {Situation{Resumes: true}, "kept", report.StandingNearby},
+		"kept, but without a daemon":  {Situation{}, "kept", report.StandingStopped},
+		"a daemon after Ctrl-C":       {Situation{Resumes: true}, "far", report.StandingStopped},
+		"resumed, and was anywhere":   {Situation{Resumes: true}, "kept-far", report.StandingServed},
 		"another command joined IPFS": {Situation{GoesFar: true}, "runs", report.StandingNearby},
 		"its own command joined IPFS": {Situation{GoesFar: true}, "ipfs", report.StandingServed},
 		"from an earlier version":     {Situation{GoesFar: true}, "", report.StandingServed},
@@ -47,11 +50,17 @@ func TestSeedingIgnoresAPauseButNotTheArea(t *testing.T) {
 	}
 }
 
-func TestAddingAgainKeepsOnlyRunningCommands(t *testing.T) {
+func TestAddingAgainKeepsWhatEarlierScreensPromise(t *testing.T) {
 	t.Parallel()
-	now := Situation{Commands: map[string]Command{"runs": {IsRunning: true}, "far": {ReachedFar: true}}}
-	got := now.KeepRunningCommands(report.Term{Commands: []string{"runs", "far"}}, report.Term{Commands: []string{"new"}})
-	if strings.Join(got.Commands, " ") != "new runs" {
-		t.Errorf("the commands are %q, want new and runs", got.Commands)
+	now := Situation{Commands: map[string]Command{"runs": {IsRunning: true}, "far": {ReachedFar: true}, "kept": {IsKept: true}}}
+	for earlier, want := range map[string]string{"runs far": "new runs", "far": "new", "kept": "new kept", "": ""} {
+		r := catalog.Record{Own: true, Share: report.Share{Term: report.Term{Commands: strings.Fields(earlier)}}}
+		if got := now.ContinueTerm(r, report.Term{Commands: []string{"new"}}); strings.Join(got.Commands, " ") != want {
+			t.Errorf("after %q, the commands are %q, want %q", earlier, got.Commands, want)
+		}
+	}
+
+	if got := now.ContinueTerm(catalog.Record{}, report.Term{Commands: []string{"new"}}); len(got.Commands) != 1 {
+		t.Errorf("a new share or a download has the commands %q, want new", got.Commands)
 	}
 }

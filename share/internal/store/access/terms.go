@@ -22,12 +22,16 @@ type Terms struct {
 	Widened, Narrowed chans.Bell // ring when more, or fewer, shares may be served
 }
 
-// NewTerms returns the terms of a peer that is about to start. reachedFar lists the earlier commands with Command.ReachedFar.
-func NewTerms(first Situation, reachedFar []string, goesFar func() bool, networks func() []node.LocalNetwork) *Terms {
+// NewTerms returns the terms of a peer that is about to start. reachedFar and kept list the earlier commands with
+// Command.ReachedFar and Command.IsKept.
+func NewTerms(first Situation, reachedFar []string, goesFar func() bool, networks func() []node.LocalNetwork, kept ...string) *Terms {
 	first.Commands = map[string]Command{}
 	first.PassedOn = map[string][]string{}
 	for _, id := range reachedFar {
 		first.Commands[id] = Command{ReachedFar: true}
+	}
+	for _, id := range kept {
+		first.Commands[id] = Command{ReachedFar: first.Commands[id].ReachedFar, IsKept: true}
 	}
 	return &Terms{goesFar: goesFar, networks: networks, now: first}
 }
@@ -63,24 +67,6 @@ func (t *Terms) SetResumes(resumes bool) (changed bool) {
 	return t.setFlag(&t.now.Resumes, resumes, resumes)
 }
 
-// SetUnresumed sets Situation.Unresumed, and reports whether that has changed it.
-func (t *Terms) SetUnresumed(commands []string) (changed bool) {
-	unresumed := map[string]bool{}
-	for _, id := range commands {
-		unresumed[id] = true
-	}
-
-	t.mu.Lock()
-	changed = !maps.Equal(t.now.Unresumed, unresumed)
-	t.now.Unresumed = unresumed
-	t.mu.Unlock()
-
-	if changed {
-		t.Reconsider()
-	}
-	return changed
-}
-
 func (t *Terms) setFlag(flag *bool, value, widens bool) (changed bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -113,6 +99,12 @@ func (t *Terms) EndCommand(id string) {
 // SetReachedFar sets Command.ReachedFar.
 func (t *Terms) SetReachedFar(id string) {
 	t.changeCommand(id, func(c *Command) { c.ReachedFar = true })
+}
+
+// SetKept sets Command.IsKept.
+func (t *Terms) SetKept(id string, isKept bool) {
+	t.changeCommand(id, func(c *Command) { c.IsKept = isKept })
+	t.Reconsider()
 }
 
 func (t *Terms) changeCommand(id string, change func(*Command)) {

@@ -35,8 +35,6 @@ type Exclusion struct {
 	Samples []string `json:"samples,omitempty"`
 	// Share is the path of the share with these patterns, if that is not Dir.
 	Share string `json:"share,omitempty"`
-	// WasMoved is true if the directory was no longer at Dir when its share ended.
-	WasMoved bool `json:"was_moved,omitempty"`
 }
 
 // Place recognizes an entry that a pattern has named by its path, after a directory above it was renamed.

@@ -48,7 +48,7 @@ func beginMigration(tx *bbolt.Tx, isNew bool) error {
 		return nil
 	}
 	b, err := tx.CreateBucket(bucketMigrated)
-	if err != nil {
+	if err := errors.Join(err, buildIndexIfMissing(tx, bucketKeptCommands, keepCommands)); err != nil {
 		return err
 	}
 	if isNew {
@@ -60,6 +60,15 @@ func beginMigration(tx *bbolt.Tx, isNew bool) error {
 		err = b.SetSequence(uint64(StepLinkedPaths | StepSpellings))
 	}
 	return errors.Join(err, buildIndexIfMissing(tx, bucketUnlisted, unlistDownload))
+}
+
+// keepCommands is for a catalog of format 1, whose users were told that a daemon serves their shares again. It is no Step, because
+// a step may be repeated after later commands have ended.
+func keepCommands(tx *bbolt.Tx, r Record) (err error) {
+	for _, id := range r.Term.Commands {
+		err = errors.Join(err, tx.Bucket(bucketKeptCommands).Put([]byte(id), []byte{1}))
+	}
+	return err
 }
 
 // bucketUnlisted is empty. A catalog of format 1 that lacks it has its downloads in the lists of shares.

@@ -85,3 +85,30 @@ func TestRestrictionWithoutCauseIsTheUsersUnlessMigrated(t *testing.T) {
 	check("/own", CauseUser)
 	check("/later", CauseUser)
 }
+
+func TestOnlyTheCommandsOfFormat1AreKept(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "catalog.db")
+	c := reopen(t, path)
+	addByCommand := func(command string, n int) error {
+		r := putShareOf(t, c, "/"+command, "album", sharetest.NumberID(n))
+		return c.Amend(r.Key, func(r *Record) { r.Term.Commands = []string{command} })
+	}
+	makeFormat1 := func(tx *bbolt.Tx) error {
+		return errors.Join(tx.DeleteBucket(bucketMigrated), tx.DeleteBucket(bucketKeptCommands))
+	}
+	if err := errors.Join(addByCommand("old", 1), c.db.Update(makeFormat1), c.Close()); err != nil {
+		t.Fatal(err)
+	}
+
+	c = reopen(t, path)
+	if err := errors.Join(addByCommand("new", 2), c.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Repair(path); err != nil {
+		t.Fatal(err)
+	}
+
+	if kept, err := reopen(t, path).KeptCommands(); err != nil || !cmp.Equal(kept, []string{"old"}) {
+		t.Errorf("KeptCommands = %q, %v, want old", kept, err)
+	}
+}

@@ -22,7 +22,10 @@ type Command struct {
 	WorkDir  string              // where they were typed
 	Kept     map[string][]string // the paths that the texts do not leave out whole, with their patterns
 	Hidden   bool                // it includes hidden files
-	Watch    bool                // it includes later files
+	// IsShare is true for add, whose walk obeys all rules above a directory without a question.
+	IsShare bool
+	// Following has, for each text, the paths that were typed after it and before the next one.
+	Following [][]string
 	// ListShared returns the result of ListSharedDirs. It is called at most once, and only if there are several paths.
 	ListShared func(ctx context.Context, dirs []string) ([]report.SharedDir, error)
 }
@@ -30,7 +33,6 @@ type Command struct {
 // Doubts is what the user of a command may want to stay out.
 type Doubts struct {
 	Paths     []Doubt  // named paths, and entries of the named directories
-	Watched   []string // the watched directories whose later files the rules above them may cover
 	Wildcards []string // the values that --exclude seems to have had before the shell has expanded them
 	// Patterns keeps all of that out of the named directories. It has no element for a directory that needs none.
 	Patterns map[string][]string
@@ -51,7 +53,7 @@ const (
 	Ignored
 	// RulesUnknown means that an ignore file above the path can't be read.
 	RulesUnknown
-	// BesideExclude means that the path may be a further value of an --exclude, because another path already includes it.
+	// BesideExclude means that the path may be a further value of an --exclude, because the shell has expanded its wildcard.
 	BesideExclude
 	// Matched means that the pattern of an --exclude matches the path.
 	Matched
@@ -77,7 +79,9 @@ func FindDoubts(ctx context.Context, c Command) (Doubts, error) {
 	named := slices.Clone(j.found.Paths)
 	dirs := slices.DeleteFunc(slices.Clone(j.unique), func(path string) bool { return !j.isDir[path] || !j.isKept(path) || j.isDoubtful[path] })
 	for _, dir := range dirs {
-		j.judgeInside(ctx, dir)
+		if !c.IsShare {
+			j.judgeInside(ctx, dir)
+		}
 	}
 
 	for _, d := range named { // after those of judgeInside, whose exceptions must not undo them
@@ -140,7 +144,7 @@ func (j *judge) isKept(path string) bool {
 }
 
 func (j *judge) judgeNamedPaths() {
-	surplus := j.findSurplus(j.Excludes, j.WorkDir)
+	surplus := j.findSurplus(j.Excludes, j.Following, j.WorkDir)
 	isMatched := disk.MatchTyped(j.Excludes, j.WorkDir)
 	for _, path := range j.unique {
 		reason := j.judgeByRules(j.spellings.Find(path), j.isDir[path])
@@ -183,7 +187,7 @@ func (j *judge) judgeByRules(forms []string, isDir bool) Reason {
 func (j *judge) isExcludedByShare(path string, isDir bool) bool {
 	for above := range listUpwards(filepath.Dir(path)) {
 		for _, s := range j.shared[above] {
-			for at := path; at != above; at = filepath.Dir(at) {
+			for at := path; at != above && !j.isTyped[at]; at = filepath.Dir(at) {
 				if s.excludes(makeLocal(above, at), isDir || at != path) {
 					return true
 				}

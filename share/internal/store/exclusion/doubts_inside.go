@@ -13,7 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// A walk knows the rules above its root only if they belong to a present share. So a directory that a wildcard has named would
+// The walk of send and pin knows the rules above its root only if they belong to a present share. So a directory that a wildcard has named would
 // overrule the others for its entries.
 
 // judgeInside adds the doubts about the entries of a named directory.
@@ -47,11 +47,7 @@ func (j *judge) judgeInside(ctx context.Context, dir string) {
 		return !covered[local]
 	})
 
-	coversLaterFiles := j.Watch && slices.ContainsFunc(patterns, func(text string) bool { return !isException(text) })
-	if coversLaterFiles {
-		j.found.Watched = append(j.found.Watched, dir)
-	}
-	if coversLaterFiles || len(covered) > 0 {
+	if len(covered) > 0 {
 		slices.Sort(corrections)
 		j.found.Patterns[dir] = slices.Concat(patterns, slices.Compact(corrections))
 	}

@@ -2,8 +2,10 @@
 //
 // An exclusion belongs to its place. So the --exclude and the ignore files of a share also apply to a command for a directory
 // inside that share or around it. They never apply to the path of the command itself, because the user has typed that. A record
-// keeps the exclusions under which it was made, even if their share ends or drops them, because it may be for other people. A new
-// command only names those of a share that has ended.
+// keeps the exclusions under which it was made, even if their share ends or drops them, because it may be for other people.
+//
+// A share or a link also obeys the --exclude of shares that have ended, and all ignore files above it. send and pin must not lose files
+// to a rule that the user may have forgotten, so they only name what an ended share has excluded.
 //
 // Among several paths, the shell may have made one. FindDoubts returns those about which the user must be asked.
 //
@@ -20,6 +22,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
 	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // Query describes a directory that is about to be read.
@@ -29,8 +32,10 @@ type Query struct {
 	Own *catalog.Exclusion
 	// Kept has the exclusions under which an earlier version of the same record was made. They apply in addition.
 	Kept []catalog.Exclusion
-	// Refreshed is the share that gets a new version without a command of the user, or 0.
-	Refreshed catalog.Key
+	// IsShare is true for a share and for a link, and false for an offer and a pin.
+	IsShare bool
+	// HasEnded reports whether a share that still has a record is never served again.
+	HasEnded func(report.Term) bool
 }
 
 // Rules are the exclusions that reach one directory.
@@ -52,9 +57,13 @@ func Find(c *catalog.Catalog, q Query) (Rules, error) {
 	if err != nil {
 		return r, err
 	}
-	present, err := r.listPresent(c, remembered)
+	present, outer, err := r.listPresent(c, q, remembered)
 	if err != nil {
 		return r, err
+	}
+
+	if q.IsShare {
+		outer = listOuter(c, q.Dir)
 	}
 
 	r.renamed = newRenamedDirs(c, q)
@@ -64,7 +73,7 @@ func Find(c *catalog.Catalog, q Query) (Rules, error) {
 		remembered = append(remembered, ended...)
 	}
 
-	r.choose(q, present, remembered)
+	r.choose(q, present, remembered, outer...)
 	return r, nil
 }
 
@@ -76,8 +85,8 @@ func listDirs(list []catalog.Exclusion) (dirs []string) {
 }
 
 // listPresent returns the exclusions of the shares around the root. Their marks are those of the remembered ones, because the
-// directories may have moved.
-func (r Rules) listPresent(c *catalog.Catalog, remembered []catalog.Exclusion) (present []catalog.Exclusion, _ error) {
+// directories may have moved. outer stands for the ignore files that the shares at and above the root obey.
+func (r Rules) listPresent(c *catalog.Catalog, q Query, remembered []catalog.Exclusion) (present, outer []catalog.Exclusion, _ error) {
 	marked := map[string]catalog.Exclusion{}
 	for _, e := range remembered {
 		marked[e.Dir] = e
@@ -86,7 +95,7 @@ func (r Rules) listPresent(c *catalog.Catalog, remembered []catalog.Exclusion) (
 	records, err := c.RecordsAround(r.root[0])
 	for _, record := range records {
 		e, ok := OfShare(record)
-		if !ok {
+		if !ok || q.HasEnded(record.Term) {
 			continue
 		}
 
@@ -96,8 +105,14 @@ func (r Rules) listPresent(c *catalog.Catalog, remembered []catalog.Exclusion) (
 			e = WithMark(e)
 		}
 		present = append(present, e)
+
+		for _, obeyed := range record.HowAdded().Inherited {
+			if c.Contains(record.Path, q.Dir) && c.Contains(obeyed.Dir, record.Path) {
+				outer = append(outer, catalog.Exclusion{Dir: obeyed.Dir})
+			}
+		}
 	}
-	return present, err
+	return present, outer, err
 }
 
 // hasRules reports whether e has patterns, or may have ignore files that a walk would not find.
@@ -134,36 +149,42 @@ func OfShare(r catalog.Record) (_ catalog.Exclusion, ok bool) {
 	return catalog.Exclusion{Dir: r.Path, Patterns: how.Exclude, Places: how.Places}, true
 }
 
-// ListOuter returns the exclusions for Query.Kept with which the ignore files above a directory reach it, although no share has them.
-func ListOuter(c *catalog.Catalog, dir string) (list []catalog.Exclusion) {
-	c.Spellings.Add(dir)
+// listOuter returns the exclusions with which the ignore files above a directory reach it.
+func listOuter(c *catalog.Catalog, dir string) (list []catalog.Exclusion) {
 	ignores := disk.NewIgnoresAround()
 	for _, form := range c.Spellings.Find(dir) {
 		if outermost := ignores.FindOutermost(filepath.Dir(form)); outermost != "" {
+			c.Spellings.Add(outermost)
 			list = append(list, catalog.Exclusion{Dir: outermost})
 		}
 	}
 	return list
 }
 
-// choose takes the exclusions of the present shares, and the kept ones that say more. The others have ended.
-func (r *Rules) choose(q Query, present, remembered []catalog.Exclusion) {
+// choose takes the exclusions of the present shares, and the kept ones that say more. The others have ended, and bind only a share.
+func (r *Rules) choose(q Query, present, remembered []catalog.Exclusion, outer ...catalog.Exclusion) {
 	if q.Own != nil {
 		r.own = catalog.Exclusion{Dir: q.Dir, Places: q.Own.Places}
 	}
 
 	hasShare := map[string]bool{}
-	for _, e := range slices.Concat(present, q.Kept) {
+	isOuter := func(e catalog.Exclusion) bool { return len(e.Patterns) == 0 }
+	for _, e := range slices.Concat(present, slices.DeleteFunc(slices.Clone(q.Kept), isOuter)) {
 		hasShare[r.spellings.Find(e.Dir).Real()] = true
 	}
 	for _, e := range remembered {
-		if !hasShare[r.spellings.Find(e.Dir).Real()] {
+		isOwn := q.Own != nil && r.spellings.Find(e.Dir).IsSame(r.root) // the caller has decided what it keeps of these
+		switch {
+		case hasShare[r.spellings.Find(e.Dir).Real()] || isOwn:
+		case q.IsShare:
+			present = append(present, e)
+		default:
 			r.ended = append(r.ended, e)
 		}
 	}
 
 	isReplaced := func(e catalog.Exclusion) bool { return q.Own != nil && e.Dir == q.Dir }
-	all := slices.Concat(slices.DeleteFunc(present, isReplaced), q.Kept)
+	all := slices.Concat(slices.DeleteFunc(present, isReplaced), q.Kept, outer)
 	r.inherited = Merge(slices.DeleteFunc(all, func(e catalog.Exclusion) bool { return !r.hasRules(e) }))
 }
 

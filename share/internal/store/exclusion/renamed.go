@@ -58,8 +58,8 @@ func RememberEnd(c *catalog.Catalog, r catalog.Record) error {
 	}
 
 	e = WithMark(e)
-	e.WasMoved = e.Mark.Number == 0 || e.Mark != last.Mark
-	if e.WasMoved && last.Mark.Number != 0 {
+	hasMoved := e.Mark.Number == 0 || e.Mark != last.Mark
+	if hasMoved && last.Mark.Number != 0 {
 		e.Mark = last.Mark
 		e.Samples = last.Samples
 	}
@@ -138,22 +138,13 @@ func (d *renamedDirs) isReplaced(e catalog.Exclusion, dir string) bool {
 // binds reports whether an exclusion still applies to its directory, which is now at dir.
 func (d *renamedDirs) binds(e catalog.Exclusion, dir string) bool {
 	isKept := slices.ContainsFunc(d.query.Kept, func(kept catalog.Exclusion) bool { return kept.Dir == e.Dir })
-	if isKept || d.isShared(e.Dir) {
-		return true
-	}
-	if !e.WasMoved || d.query.Refreshed == 0 {
-		return false
-	}
-
-	// The directory has moved while it was shared, and its share has ended before a scan could see it.
-	wasSeen, _ := d.catalog.HasFilesAt(d.query.Refreshed, dir)
-	return !wasSeen
+	return isKept || d.query.IsShare || d.isShared(e.Dir)
 }
 
 func (d *renamedDirs) isShared(dir string) bool {
 	r, _, _ := d.catalog.StrictestShareAt(dir)
 	_, ok := OfShare(r)
-	return ok
+	return ok && (d.query.HasEnded == nil || !d.query.HasEnded(r.Term))
 }
 
 func (d *renamedDirs) listApplied() []catalog.Exclusion {

@@ -10,7 +10,7 @@ import (
 )
 
 // ListSharedDirs returns the shared directories at and above some absolute paths, as FindDoubts needs them.
-func ListSharedDirs(c *catalog.Catalog, dirs []string) (found []report.SharedDir, _ error) {
+func ListSharedDirs(c *catalog.Catalog, dirs []string, hasEnded func(report.Term) bool) (found []report.SharedDir, _ error) {
 	c.ReadSpellings(dirs...)
 	reals := map[string]bool{}
 	spelled := map[string]bool{}
@@ -33,7 +33,7 @@ func ListSharedDirs(c *catalog.Catalog, dirs []string) (found []report.SharedDir
 		}
 	}
 
-	renamed := newRenamedDirs(c, Query{})
+	renamed := newRenamedDirs(c, Query{HasEnded: hasEnded})
 	for real := range reals {
 		binding, ended := renamed.find(real)
 		add(false, binding...)
@@ -49,7 +49,7 @@ func ListSharedDirs(c *catalog.Catalog, dirs []string) (found []report.SharedDir
 			return nil, err
 		}
 		if e, ok := OfShare(r); ok {
-			add(false, e)
+			add(hasEnded(r.Term), e)
 		} else if e, _ := c.LastExclusionUnder(path); len(e.Patterns) > 0 { // a damaged record counts as none
 			add(true, e)
 		}

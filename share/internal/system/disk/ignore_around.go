@@ -12,6 +12,9 @@ import (
 // IgnoresAround applies to single paths the ignore files of the directories around them, shared or not. It remembers what it has
 // read, so that thousands of paths are cheap. It is not safe for concurrent use.
 type IgnoresAround struct {
+	// IsSpared, if set, reports whether the rules must not exclude an absolute directory itself. They still apply inside it.
+	IsSpared func(dir string) bool
+
 	outermost map[string]string    // results of FindOutermost
 	rules     map[string]*Rules    // by their roots
 	lists     map[string][]Pattern // results of ListPatterns
@@ -45,6 +48,9 @@ func (x *IgnoresAround) ExcludesFrom(dir, local string, isDir bool) (bool, error
 	if rules == nil {
 		rules = NewRules(root, System{FoldCase: ignoresCase(dir)}, nil, func(report.Problem) {})
 		rules.Links = &KnownLinks{}
+		if x.IsSpared != nil {
+			rules.isSpared = func(local string) bool { return x.IsSpared(filepath.Join(dir, filepath.FromSlash(local))) }
+		}
 		x.rules[dir] = rules
 	}
 
@@ -63,7 +69,7 @@ func (x *IgnoresAround) ListPatterns(dir string) []Pattern {
 	for _, name := range entries {
 		if IsIgnoreFile(name) {
 			text, _ := ReadIgnoreText(filepath.Join(dir, name))
-			more, _ := parseIgnore(text)
+			more, _ := parseIgnoreWithPaths(text, dir)
 			list = append(list, more...)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -66,7 +67,16 @@ func listDirAbove(dir string) ([]string, error) {
 		return nil, err
 	}
 	defer root.Close()
-	return ReadNames(root, ".")
+
+	namesAbove.mu.Lock()
+	defer namesAbove.mu.Unlock()
+	return namesAbove.cache.ReadNames(root, ".")
+}
+
+// namesAbove spares each of thousands of shared directories a listing of their common parent.
+var namesAbove struct {
+	mu    sync.Mutex
+	cache NameCache // guarded by mu
 }
 
 // NewFilter returns what a list of valid patterns leaves out of the directory dir. It judges an entry without its parents.

@@ -28,6 +28,7 @@ type Rules struct {
 
 	walker   Walker
 	foldCase bool
+	isSpared func(dir string) bool // may be nil; see IgnoresAround.IsSpared
 	dirs     map[string]dirRules
 	traced   tracedLists
 }
@@ -103,7 +104,8 @@ func (r *Rules) readDirRules(dir string) dirRules {
 	}
 	if dir != "." {
 		rules = r.readDirRules(path.Dir(dir))
-		rules.excluded = rules.excluded || r.excludesEntry(rules, dir, true)
+		isSpared := r.isSpared != nil && r.isSpared(dir)
+		rules.excluded = rules.excluded || (!isSpared && r.excludesEntry(rules, dir, true))
 	}
 	if !rules.excluded && rules.err == nil {
 		rules.err = r.addOwnRules(&rules, dir)

@@ -1,4 +1,4 @@
-package terms
+package add
 
 import (
 	"reflect"
@@ -6,17 +6,17 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 func TestKeepRestrictions(t *testing.T) {
 	// Peers after the first are stored as text, so they need valid IDs.
 	bob, _ := peer.Decode("12D3KooWFjzS6epMbrroYwsvcZKy4DqbKzmmDqBogU8h4D35tQuW")
 	ann, cat := peer.ID("ann"), peer.ID("cat")
-	only := func(people ...peer.ID) share.Scope { return share.Scope{}.LimitTo(people...) }
-	hidden := share.Scope{LANOnly: true, Unlisted: true}
+	only := func(people ...peer.ID) report.Scope { return report.Scope{}.LimitTo(people...) }
+	hidden := report.Scope{LANOnly: true, Unlisted: true}
 	noon, night := time.Unix(12*3600, 0), time.Unix(23*3600, 0)
-	type options = share.AddOptions
+	type options = Options
 	for _, x := range []struct {
 		name             string
 		old              Earlier
@@ -36,8 +36,8 @@ func TestKeepRestrictions(t *testing.T) {
 		{"unlisted and nearby", Earlier{Scope: hidden}, options{}, false, options{Scope: hidden}, Kept{Scope: &hidden}},
 		{"a closed network", Earlier{IsRecorded: true, HeldBack: "club"}, options{}, false, options{HeldBack: "club"}, Kept{OtherNetwork: true}},
 		{"no record of the network", Earlier{}, options{HeldBack: "club"}, false, options{HeldBack: "club"}, Kept{}},
-		{"no end", Earlier{IsRecorded: true, Until: noon}, options{}, false, options{Term: share.Term{Until: noon}}, Kept{Until: noon}},
-		{"a typed end", Earlier{IsRecorded: true, Until: noon}, options{Term: share.Term{Until: night}}, false, options{Term: share.Term{Until: night}}, Kept{}},
+		{"no end", Earlier{IsRecorded: true, Until: noon}, options{}, false, options{Term: report.Term{Until: noon}}, Kept{Until: noon}},
+		{"a typed end", Earlier{IsRecorded: true, Until: noon}, options{Term: report.Term{Until: night}}, false, options{Term: report.Term{Until: night}}, Kept{}},
 		{"more patterns", Earlier{IsRecorded: true, Exclude: []string{"a"}}, options{Exclude: []string{"b", "a"}}, false, options{Exclude: []string{"b", "a"}}, Kept{}},
 		{"other patterns", Earlier{IsRecorded: true, Exclude: []string{"a", "b"}}, options{Exclude: []string{"c", "b"}}, false,
 			options{Exclude: []string{"a", "b", "c"}}, Kept{Exclude: []string{"a", "b"}}},

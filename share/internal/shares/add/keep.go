@@ -1,39 +1,34 @@
-// Package terms decides on which terms a request shares or offers files, as functions of plain values. The handlers look up
-// the facts, and pass the results to the library, which enforces them.
-//
-//	restrictions.go   what a path that is added again keeps of its earlier share; begin here
-//	offer.go          how long an offer lasts, and which options go together
-package terms
+package add
 
 import (
 	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // Earlier is how a path was shared so far.
 type Earlier struct {
-	Scope share.Scope
+	Scope report.Scope
 	// IsRecorded is false if only Scope and Exclude are known, because the share has ended or is that of a directory above the path.
 	IsRecorded bool
-	HeldBack   share.Network
+	HeldBack   report.Network
 	Until      time.Time
 	Exclude    []string
 }
 
 // Kept lists the restrictions of an earlier share that a request lacks. The zero value means that it lacks none.
 type Kept struct {
-	Scope        *share.Scope // nil: the request is for no more people
-	OtherNetwork bool         // the earlier share belongs to another closed network
+	Scope        *report.Scope // nil: the request is for no more people
+	OtherNetwork bool          // the earlier share belongs to another closed network
 	Until        time.Time
 	Exclude      []string
 }
 
 // KeepRestrictions returns o with the restrictions of old that it lacks, and lists them. With mayReplacePeople, the people that o
 // names replace the earlier ones.
-func KeepRestrictions(old Earlier, o share.AddOptions, mayReplacePeople bool) (_ share.AddOptions, kept Kept) {
+func KeepRestrictions(old Earlier, o Options, mayReplacePeople bool) (_ Options, kept Kept) {
 	if mayReplacePeople && o.Scope.To != "" {
 		old.Scope.To = o.Scope.To
 		old.Scope.Also = o.Scope.Also
@@ -60,16 +55,8 @@ func KeepRestrictions(old Earlier, o share.AddOptions, mayReplacePeople bool) (_
 	return o, kept
 }
 
-// AddPeople adds the devices of old to those of asked. If asked names no device, it is returned unchanged.
-func AddPeople(asked, old share.Scope) share.Scope {
-	if asked.To == "" {
-		return asked
-	}
-	return asked.LimitTo(slices.Concat(old.People(), asked.People())...)
-}
-
 // narrowScope returns asked with the restrictions of old. If the two have no person in common, those of old stay.
-func narrowScope(asked, old share.Scope) share.Scope {
+func narrowScope(asked, old report.Scope) report.Scope {
 	asked.LANOnly = old.LANOnly || asked.LANOnly
 	asked.Unlisted = old.Unlisted || asked.Unlisted
 	common := slices.DeleteFunc(asked.People(), func(p peer.ID) bool { return !old.Includes(p) })
