@@ -41,16 +41,6 @@ func (n *Node) IsLocal(p peer.ID) bool {
 	})
 }
 
-// WasHeardInTunnel reports whether p has learned the address of this peer by multicast through a tunnel.
-func (n *Node) WasHeardInTunnel(p peer.ID) bool { return n.callers.heard.has(p) }
-
-func (n *Node) recordHeard(p peer.ID, from netip.Addr) {
-	hasAddress := n.host.Network().Connectedness(p) == network.Connected
-	if !hasAddress && len(n.Tunnels()) > 0 && n.RouteTo(from).Tunnel.IsValid() {
-		n.callers.heard.add(p)
-	}
-}
-
 // isRouter reports whether a has the address of a router that leads to the internet.
 func (n *Node) isRouter(a ma.Multiaddr) bool {
 	ip, ok := netaddr.IPOf(a)
@@ -64,7 +54,6 @@ type privateCallers struct {
 	changed Bell
 
 	// A peer that runs for one command does not announce itself on the local network, so it is no neighbor.
-	heard  recentPeers // see WasHeardInTunnel
 	askers recentPeers // they have asked on the local network for something that this peer has
 }
 

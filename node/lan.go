@@ -93,7 +93,6 @@ func (n *Node) openLAN() *neighbors.Network {
 		Visitor:    n.cfg.Role == RoleVisitor,
 		Listens:    n.host.Network().ListenAddresses,
 		Match:      n.match,
-		Heard:      n.recordHeard,
 		Machine:    n.cfg.Machine,
 		Log:        n.log,
 	})
@@ -160,7 +159,6 @@ func (n *Node) HandleWantFrom(fn func(asker peer.ID, from netip.Addr, prefix []b
 		has := fn(asker, from, prefix)
 		if has {
 			n.callers.askers.add(asker)
-			n.recordHeard(asker, from) // without a match, the asker learns no address
 		}
 		return has
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
 	"github.com/p2pshare/p2pshare/node/internal/localnet"
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
+	"github.com/p2pshare/p2pshare/node/internal/transports"
 )
 
 // LocalNetwork is the local network of one interface. This type is an alias, with these fields:
@@ -23,8 +24,8 @@ import (
 //	IsPending  it has been without an answer from a router only for a moment, so it may be any network
 type LocalNetwork = localnet.Network
 
-// LocalNetworks returns the local networks that this machine is on, without those of tunnels and containers. The result is
-// at most a second old, and must not be changed.
+// LocalNetworks returns the local networks that this machine is on, without those of tunnels, mobile data and containers. The
+// result is at most a second old, and must not be changed.
 func (n *Node) LocalNetworks() []LocalNetwork {
 	if n.cfg.Host != nil { // a mock network has no interfaces
 		return nil
@@ -44,11 +45,16 @@ func (n *Node) Tunnels() []netip.Prefix {
 // with public addresses.
 func IsPrivateTunnel(subnet netip.Prefix) bool { return localnet.IsPrivateTunnel(subnet) }
 
+// IsTailnet reports whether an entry of Tunnels has the addresses of Tailscale.
+func IsTailnet(subnet netip.Prefix) bool { return localnet.IsTailnet(subnet) }
+
 // Route describes how this machine reaches an address.
 type Route struct {
-	IsKnown  bool         // the system has revealed the interface
-	Tunnel   netip.Prefix // the entry of Node.Tunnels that leads to the address; invalid if no tunnel does
-	IsOnLink bool         // the address belongs to this machine, to a local network, or to the subnet of Tunnel
+	IsKnown  bool          // the system has revealed the interface
+	Tunnel   netip.Prefix  // the entry of Node.Tunnels that leads to the address; invalid if no tunnel does
+	Tap      *LocalNetwork // the network that Tunnel imitates; nil unless that is a tap device
+	IsMobile bool          // mobile data leads to the address
+	IsOnLink bool          // the address belongs to this machine, to a local network, or to the subnet of Tunnel
 }
 
 // RouteTo returns the route to an address. The result is at most a second old.
@@ -59,15 +65,19 @@ func (n *Node) RouteTo(addr netip.Addr) Route {
 	return Route(n.localNetworks.RouteTo(addr))
 }
 
-// ListLocalRoutes returns RouteTo for each connection to p that is ViaLAN.
-func (n *Node) ListLocalRoutes(p peer.ID) (routes []Route) {
+// ListRoutes returns the route of each direct connection to p that is of the kind via.
+func (n *Node) ListRoutes(p peer.ID, via Via) (routes []Route) {
+	if n.cfg.Host != nil || via == ViaRelay {
+		return nil
+	}
+
 	for _, c := range n.host.Network().ConnsToPeer(p) {
 		addr, ok := netaddr.IPOf(c.RemoteMultiaddr())
-		if !ok || netaddr.ViaConn(c) != ViaLAN {
+		if !ok || netaddr.ViaConn(c) != via {
 			continue
 		}
 		zone, _ := c.RemoteMultiaddr().ValueForProtocol(ma.P_IP6ZONE) // only a link-local address has one
-		routes = append(routes, n.RouteTo(addr.WithZone(zone)))
+		routes = append(routes, Route(n.localNetworks.RouteOfConn(transports.LocalIPOf(c), addr.WithZone(zone))))
 	}
 	return routes
 }

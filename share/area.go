@@ -49,7 +49,7 @@ func (l *Library) HasLeft(a Area) bool { return l.terms.Now().HasLeft(a) }
 // includes every network that has one of them.
 func AmbiguousSubnets(a Area) []netip.Prefix { return access.AmbiguousSubnets(a) }
 
-// TunnelsOf returns the subnets of the tunnels that count as local in an area.
+// TunnelsOf returns the subnets of the tunnels that count as local in an area. None does for a share with Scope.LANOnly.
 func TunnelsOf(a Area) []netip.Prefix { return access.TunnelsOf(a) }
 
 // ReachesFar reports whether a new share with this term could be downloaded from other networks, now or as soon as the

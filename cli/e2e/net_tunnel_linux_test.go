@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"maps"
 	"net/netip"
 	"os"
 	"strconv"
@@ -183,7 +184,7 @@ func TestTunnelWithMulticastRevealsNoShare(t *testing.T) {
 	neighbor.Serve(t, "daemon") // it has greeted before Ann's daemon starts
 	annsID := ann.Serve(t, "daemon", "--listen", "4001").ID()
 	ann.typeLine(0, "echo 2 >notes-late; p2pshare add notes-late")
-	newShellUser(t, bob.Netns).typeLine(0, "p2pshare get notes-early --no-serve --peer "+annAt)
+	newShellUser(t, bob.Netns).typeLine(3, "p2pshare get notes-early --no-serve --peer "+annAt)
 
 	for _, line := range []string{"p2pshare lan", "p2pshare find notes"} {
 		if screen := bob.expect(0, line, "notes-late"); strings.Contains(screen, "notes-early") {
@@ -196,20 +197,91 @@ func TestTunnelWithMulticastRevealsNoShare(t *testing.T) {
 	}
 }
 
-func TestHousemateCallsThroughATunnelWithoutMulticast(t *testing.T) {
+func TestAddressInALaterTunnelGivesAShareOnlyToATailnet(t *testing.T) {
+	t.Parallel()
+	kinds := maps.Clone(tunnelKinds)
+	kinds["public addresses"] = tunnelKind{"44.8.0.1/24", "44.8.0.2/24", "", 0, ""}
+	for name, kind := range kinds {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			nw := lab.NewNetwork(t)
+			ann := newShellUser(t, nw.LAN(1)[0])
+			ann.Serve(t, "daemon", "--listen", "4001")
+			ann.typeLine(0, "echo 1 >notes; p2pshare add notes")
+
+			bob := newShellUser(t, ann.Netns)
+			bob.expect(0, "p2pshare lan", "notes") // to have been a neighbor gives no right
+			ann.typeLine(0, "echo 2 >letter; p2pshare add letter --to "+strings.TrimSpace(bob.typeLine(0, "p2pshare id -q")))
+
+			bob.Netns = nw.Host("away")
+			annAt, _ := kind.connect(nw, ann, bob)
+			nw.RunIn(bob.Netns, "ip", "link", "set", "tun0", "multicast", "off")
+
+			wantCode := 3
+			if kind.ann == annInTailnet {
+				wantCode = 0
+			}
+			bob.typeLine(wantCode, "p2pshare get notes --peer "+annAt)
+			bob.typeLine(0, "p2pshare get letter --peer "+annAt)
+		})
+	}
+}
+
+// A phone answers on the interface that was called, although its usual route is the Wi-Fi.
+func TestMobileDataGetsNoShareOfThisNetwork(t *testing.T) {
 	t.Parallel()
 	nw := lab.NewNetwork(t)
-	ann := newShellUser(t, nw.LAN(1)[0])
+	hosts := nw.LAN(2)
+	ann, bob := newShellUser(t, hosts[0]), newShellUser(t, nw.Host("bob"))
+	carrier := nw.Hub("carrier")
+	nw.AddInterface(ann.Netns, "rmnet0", "10.55.0.2/32", carrier)
+	nw.AddInterface(bob.Netns, "eth0", "10.55.0.3/24", carrier)
+	ann.typeLine(0, `set -e; ip link set rmnet0 multicast off; ip route add default via 10.77.0.2
+		ip rule add from 10.55.0.2 table 55; ip route add default dev rmnet0 table 55`)
+
 	ann.Serve(t, "daemon", "--listen", "4001")
-	ann.typeLine(0, "echo 1 >notes; p2pshare add notes")
+	if screen := ann.typeLine(0, "echo 1 >plain; echo 2 >local; p2pshare add plain && p2pshare add --lan-only local"); strings.Contains(screen, "VPN") {
+		t.Errorf("add calls mobile data a VPN:\n%s", screen)
+	}
 
-	bob := newShellUser(t, ann.Netns)
-	bob.expect(0, "p2pshare lan", "notes")
+	for _, at := range []string{"/ip4/10.55.0.2/tcp/4001", "/ip4/10.55.0.2/udp/4001/quic-v1"} {
+		for _, name := range []string{"plain", "local"} {
+			bob.typeLine(3, "p2pshare get "+name+" --peer "+at+"/p2p/"+strings.TrimSpace(ann.typeLine(0, "p2pshare id -q")))
+		}
+	}
+	newShellUser(t, hosts[1]).typeLine(0, "p2pshare get plain && p2pshare get local")
+}
 
-	bob.Netns = nw.Host("away")
-	annAt, _ := tunnelKinds["IPv4 subnet"].connect(nw, ann, bob)
-	nw.RunIn(bob.Netns, "ip", "link", "set", "tun0", "multicast", "off")
-	bob.typeLine(0, "p2pshare get notes --peer "+annAt)
+func TestTapDeviceBesideARouterIsAVPN(t *testing.T) {
+	t.Parallel()
+	nw := lab.NewNetwork(t)
+	ann, bob := newShellUser(t, nw.LAN(2)[0]), newShellUser(t, nw.Host("bob"))
+	nw.RunIn(ann.Netns, "ip", "route", "add", "default", "via", "10.77.0.2")
+	vpn := nw.Hub("vpn")
+	nw.AddInterface(ann.Netns, "tap0", "10.8.0.1/24", vpn)
+	nw.AddInterface(bob.Netns, "eth0", "10.8.0.2/24", vpn)
+
+	ann.Serve(t, "daemon", "--listen", "4001")
+	ann.expect(0, "echo 1 >plain; p2pshare add plain", "tunnel is up (10.8.0.0/24)")
+	ann.typeLine(0, "echo 2 >local; p2pshare add --lan-only local")
+
+	bob.typeLine(0, "p2pshare get plain")
+	bob.typeLine(3, "p2pshare get local --peer 10.8.0.1:4001")
+}
+
+func TestLANOnlyNameIsNotStoredInAnEarlierTunnel(t *testing.T) {
+	t.Parallel()
+	nw := lab.NewNetwork(t)
+	ann, server := newShellUser(t, nw.LAN(1)[0]), newShellUser(t, nw.Host("server"))
+	_, serverAt := tunnelKinds["IPv4 subnet"].connect(nw, ann, server)
+	server.Serve(t, "bootstrap", "--listen", "4001")
+	ann.Env = []string{"P2PSHARE_BOOTSTRAP=" + serverAt}
+	ann.Serve(t, "daemon")
+
+	ann.typeLine(0, "echo 1 >home-local; echo 2 >home-open; p2pshare add --lan-only home-local && p2pshare add home-open")
+	checkStoredNames(t, server, "home-open")
+	ann.typeLine(0, "p2pshare rm home-local && p2pshare rm home-open")
+	checkStoredNames(t, server, `"withdrawn":true`)
 }
 
 func TestAddNamesTheTunnelsThatCount(t *testing.T) {
@@ -222,19 +294,15 @@ func TestAddNamesTheTunnelsThatCount(t *testing.T) {
 			annAt, _ := kind.connect(nw, ann, bob)
 			ann.Serve(t, "daemon", "--listen", "4001")
 
-			for _, line := range []string{"echo 1 >plain; p2pshare add plain", "echo 2 >local; p2pshare add --lan-only local"} {
+			for line, want := range map[string]string{"echo 1 >plain; p2pshare add plain": kind.named, "echo 2 >local; p2pshare add --lan-only local": ""} {
 				_, note, _ := strings.Cut(ann.typeLine(0, line), "tunnel is up (")
-				if named, _, _ := strings.Cut(note, ")"); named != kind.named {
-					t.Errorf("%s names the tunnels %q, want %q", line, named, kind.named)
+				if named, _, _ := strings.Cut(note, ")"); named != want {
+					t.Errorf("%s names the tunnels %q, want %q", line, named, want)
 				}
 			}
 
-			wantCode := 0
-			if kind.named == "" {
-				wantCode = 3
-			}
 			bob.typeLine(0, "p2pshare get plain --peer "+annAt)
-			bob.typeLine(wantCode, "p2pshare get local --peer "+annAt)
+			bob.typeLine(3, "p2pshare get local --peer "+annAt)
 		})
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"strings"
 
 	"github.com/p2pshare/p2pshare/node/internal/netaddr"
 )
@@ -15,6 +14,7 @@ type system struct {
 	routers      []router // the preferred router of an interface comes first
 	hidesRouters bool
 	taps         []string // the interfaces that a program provides, as a VPN does that imitates Ethernet
+	modems       []string // the interfaces that the system calls mobile broadband
 	uplinks      []string // the interfaces that lead out of the container in which this process runs
 }
 
@@ -40,14 +40,10 @@ func (sys system) describeNetwork(i netaddr.Interface) (Network, bool) {
 	return n, true
 }
 
-// tapNames are the beginnings of the names of interfaces that belong to VPNs, but imitate Ethernet.
-var tapNames = []string{"tap", "feth", "ham", "ZeroTier", "OpenVPN", "Hamachi", "Radmin VPN"}
-
 // isCable reports whether an interface for which no router is listed connects computers directly.
 func (sys system) isCable(name string, subnets []netip.Prefix) bool {
-	hasTapName := slices.ContainsFunc(tapNames, func(start string) bool { return strings.HasPrefix(name, start) })
 	switch {
-	case hasTapName || slices.Contains(sys.taps, name):
+	case sys.isTap(name):
 		return false
 	case subnets[len(subnets)-1].Addr().Is6(): // a router has announced that subnet
 		return false

@@ -5,7 +5,7 @@
 // in the network can give another router the same address.
 //
 // Begin with Finder.Networks. The files routers_*.go read the tables of each system. tunnels.go finds out whether an address is
-// behind a VPN.
+// behind a VPN or mobile data, and disguised.go recognizes those that the flags of an interface don't reveal.
 package localnet
 
 import (
@@ -70,12 +70,12 @@ type Finder struct {
 	asked    []netip.Addr // the routers that were asked last
 	askedAt  time.Time
 
-	interfaces []netaddr.Interface
+	interfaces sortedInterfaces
 	routes     map[netip.Addr]Route // the results of RouteTo since the last look
 }
 
-// Networks returns the local networks that the machine is on, without those of tunnels and containers. The caller must not
-// change the result. It may wait a moment for a router that the machine has not talked to yet.
+// Networks returns the local networks that the machine is on, without those of tunnels, mobile data and containers. The caller
+// must not change the result. It may wait a moment for a router that the machine has not talked to yet.
 func (f *Finder) Networks() []Network {
 	f.lock()
 	defer f.unlock()
@@ -99,9 +99,12 @@ func (f *Finder) lock() {
 func (f *Finder) unlock() { <-f.turn }
 
 func (f *Finder) refreshIfOld() {
-	if time.Since(f.foundAt) < cacheFor {
-		return
+	if time.Since(f.foundAt) >= cacheFor {
+		f.refresh()
 	}
+}
+
+func (f *Finder) refresh() {
 	interfaces, _ := netaddr.InterfacesOf(f.Machine) // without them, the peer finds no neighbors either
 	var sys system
 	if f.Machine == nil {
@@ -124,13 +127,13 @@ type linkHistory struct {
 
 func (f *Finder) recordLook(interfaces []netaddr.Interface, sys system, now time.Time) {
 	earlier := f.links
-	f.interfaces = interfaces
+	f.interfaces = sys.sortInterfaces(interfaces)
 	f.routes = map[netip.Addr]Route{}
-	f.tunnels = listTunnels(interfaces)
+	f.tunnels = listTunnels(f.interfaces.others)
 	f.networks = nil
 	f.links = map[linkKey]linkHistory{}
 	f.foundAt = now
-	for _, i := range interfaces {
+	for _, i := range f.interfaces.others {
 		n, ok := sys.describeNetwork(i)
 		if !ok {
 			continue

@@ -1,4 +1,4 @@
-//go:build !linux
+//go:build !linux && !windows
 
 package localnet
 
@@ -10,5 +10,5 @@ import (
 
 // examineSystem returns all of system except the routers.
 func examineSystem([]netaddr.Interface) system {
-	return system{hidesRouters: runtime.GOOS != "darwin" && runtime.GOOS != "windows"}
+	return system{hidesRouters: runtime.GOOS != "darwin"}
 }

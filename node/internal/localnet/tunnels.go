@@ -13,37 +13,73 @@ type Route struct {
 	IsKnown bool
 	// Tunnel is the entry of Finder.Tunnels that leads to the address. It is invalid if no tunnel does.
 	Tunnel netip.Prefix
+	// Tap is the network that Tunnel imitates. It is nil unless that is a tap device, and must not be changed.
+	Tap *Network
+	// IsMobile is true if mobile data leads to the address.
+	IsMobile bool
 	// IsOnLink is true for an address of this machine, of a local network, or in the subnet of Tunnel. Other addresses
 	// are behind a router.
 	IsOnLink bool
 }
 
+func (r Route) leadsAway() bool { return r.Tunnel.IsValid() || r.IsMobile }
+
 // RouteTo returns the route to an address. It asks the system at most once a second for each address, and sends nothing.
 func (f *Finder) RouteTo(addr netip.Addr) Route {
 	f.lock()
 	defer f.unlock()
-	f.refreshIfOld()
+	return f.findRoute(addr)
+}
 
-	route, ok := f.routes[addr]
-	if !ok {
-		route = f.describeRoute(addr, netaddr.FindSourceOf(f.Machine, addr))
-		f.routes[addr] = route
+// RouteOfConn is RouteTo for the remote address of a connection. own is the address at this end, and may be zero.
+func (f *Finder) RouteOfConn(own, remote netip.Addr) Route {
+	f.lock()
+	defer f.unlock()
+	return f.correctRoute(f.findRoute(remote), own, remote)
+}
+
+func (f *Finder) findRoute(addr netip.Addr) Route {
+	f.refreshIfOld()
+	if route, ok := f.routes[addr]; ok {
+		return route
 	}
-	return route
+
+	source := netaddr.FindSourceOf(f.Machine, addr)
+	if source.IsValid() && !f.interfaces.has(source) { // a VPN may have come up since the last look
+		f.refresh()
+	}
+	f.routes[addr] = f.describeRoute(addr, source)
+	return f.routes[addr]
+}
+
+// correctRoute returns the route of a connection, given the one that a new connection would take. They differ where the system
+// answers on the interface that was called, as Android does beside Wi-Fi.
+func (f *Finder) correctRoute(usual Route, own, remote netip.Addr) Route {
+	if usual.IsOnLink || usual.leadsAway() {
+		return usual
+	}
+	if called := f.describeRoute(remote, own); called.leadsAway() {
+		return called
+	}
+	return usual
 }
 
 // describeRoute returns the route to an address, to which this machine sends from the address source.
 func (f *Finder) describeRoute(addr, source netip.Addr) Route {
-	if addr.IsLoopback() {
+	switch {
+	case addr.IsLoopback() || addr == source:
 		return Route{IsKnown: true, IsOnLink: true}
-	}
-
-	tunnel, isKnown := findTunnelWith(f.interfaces, source)
-	if !isKnown {
+	case hasAddr(f.interfaces.mobile, source):
+		return Route{IsKnown: true, IsMobile: true}
+	case !hasAddr(f.interfaces.others, source):
 		return Route{}
 	}
-	if tunnel.IsValid() {
-		return Route{IsKnown: true, Tunnel: tunnel, IsOnLink: tunnel.Contains(addr)}
+
+	// A tunnel may have borrowed the address of another interface, so it comes first.
+	for _, i := range f.interfaces.others {
+		if own := findPrefixOf(i, source); own.IsValid() && isTunnel(i) {
+			return f.describeTunnelRoute(i, own, addr)
+		}
 	}
 
 	// A tunnel can have the same addresses as a local network. The caller may then be in either.
@@ -58,21 +94,30 @@ func (f *Finder) describeRoute(addr, source netip.Addr) Route {
 	return Route{IsKnown: true, IsOnLink: local.IsValid()}
 }
 
-// findTunnelWith returns the subnet of the tunnel that has an address of this machine. The subnet is invalid if the address
-// belongs to another kind of interface.
-func findTunnelWith(interfaces []netaddr.Interface, own netip.Addr) (subnet netip.Prefix, isKnown bool) {
-	for _, i := range interfaces {
-		at := slices.IndexFunc(i.Prefixes, func(p netip.Prefix) bool { return p.Addr() == own.WithZone("") })
-		switch {
-		case at < 0:
-		case isTunnel(i): // it may have borrowed the address of another interface
-			subnet = chooseTunnelSubnet(i, i.Prefixes[at])
-			return subnet, subnet.IsValid()
-		default:
-			isKnown = true
+func (f *Finder) describeTunnelRoute(tunnel netaddr.Interface, own netip.Prefix, addr netip.Addr) Route {
+	subnet := chooseTunnelSubnet(tunnel, own)
+	if !subnet.IsValid() {
+		return Route{}
+	}
+	return Route{IsKnown: true, Tunnel: subnet, Tap: f.interfaces.taps[tunnel.Index], IsOnLink: subnet.Contains(addr)}
+}
+
+func (s sortedInterfaces) has(own netip.Addr) bool {
+	return hasAddr(s.others, own) || hasAddr(s.mobile, own)
+}
+
+func hasAddr(interfaces []netaddr.Interface, own netip.Addr) bool {
+	return slices.ContainsFunc(interfaces, func(i netaddr.Interface) bool { return findPrefixOf(i, own).IsValid() })
+}
+
+// findPrefixOf returns the entry of i.Prefixes that has an address, or the zero Prefix.
+func findPrefixOf(i netaddr.Interface, own netip.Addr) netip.Prefix {
+	for _, p := range i.Prefixes {
+		if p.Addr() == own.WithZone("") {
+			return p
 		}
 	}
-	return netip.Prefix{}, isKnown
+	return netip.Prefix{}
 }
 
 // findNarrowest returns the narrowest subnet that contains an address, or the zero Prefix.
@@ -109,7 +154,7 @@ func isTunnel(i netaddr.Interface) bool {
 // only link-local IPv6 addresses. Shares store these subnets, so the choice must stay.
 func chooseTunnelSubnet(i netaddr.Interface, own netip.Prefix) netip.Prefix {
 	sorted := slices.SortedFunc(slices.Values(i.Prefixes), netip.Prefix.Compare)
-	if at := slices.IndexFunc(sorted, isTailnet); at >= 0 {
+	if at := slices.IndexFunc(sorted, IsTailnet); at >= 0 {
 		return sorted[at].Masked() // for all of its addresses, so that none of them seems local
 	}
 
@@ -130,8 +175,8 @@ func chooseTunnelSubnet(i netaddr.Interface, own netip.Prefix) netip.Prefix {
 // tailnetIPv6 contains the IPv6 addresses of all devices that use Tailscale.
 var tailnetIPv6 = netip.MustParsePrefix("fd7a:115c:a1e0::/48")
 
-// isTailnet reports whether an address of a tunnel has a form that Tailscale assigns.
-func isTailnet(p netip.Prefix) bool {
+// IsTailnet reports whether an address of a tunnel, or an entry of Finder.Tunnels, has a form that Tailscale assigns.
+func IsTailnet(p netip.Prefix) bool {
 	return tailnetIPv6.Contains(p.Addr()) || (netaddr.CarrierSpace.Contains(p.Addr()) && p.IsSingleIP())
 }
 
@@ -140,5 +185,5 @@ func isTailnet(p netip.Prefix) bool {
 func IsPrivateTunnel(subnet netip.Prefix) bool {
 	addr := subnet.Addr()
 	isPrivate := addr.IsPrivate() || addr.IsLinkLocalUnicast() || netaddr.CarrierSpace.Contains(addr)
-	return isPrivate && !isTailnet(subnet)
+	return isPrivate && !IsTailnet(subnet)
 }

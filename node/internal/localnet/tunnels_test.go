@@ -30,6 +30,7 @@ func TestRouteFollowsTheSourceAddress(t *testing.T) {
 	for name, c := range map[string]struct{ tunnel, to, source, want string }{
 		"a housemate":                     {"10.8.0.2/24", "192.168.1.7", own, "on link"},
 		"this machine":                    {"10.8.0.2/24", "127.0.0.1", "", "on link"},
+		"this machine, at the tunnel":     {"10.8.0.2/24", "10.8.0.2", "10.8.0.2", "on link"},
 		"a routed subnet":                 {"10.8.0.2/24", "10.20.0.5", own, "routed"},
 		"the other end":                   {"10.8.0.2/24", "10.8.0.1", "10.8.0.2", "on link in 10.8.0.0/24"},
 		"an office behind the tunnel":     {"10.8.0.2/24", "10.20.0.5", "10.8.0.2", "routed in 10.8.0.0/24"},
@@ -61,6 +62,8 @@ func formatRoute(r Route) string {
 	switch {
 	case !r.IsKnown:
 		return "unknown"
+	case r.IsMobile:
+		return "mobile"
 	case r.IsOnLink:
 		text = "on link"
 	}
@@ -75,18 +78,19 @@ func formatRoute(r Route) string {
 type countingMachine struct {
 	netaddr.Machine
 	looks int
+	addr  string
 }
 
 func (m *countingMachine) Interface() (net.Interface, netip.Prefix) {
 	m.looks++
-	return net.Interface{Index: 1, Flags: net.FlagUp}, netip.MustParsePrefix("10.8.0.2/24")
+	return net.Interface{Index: 1, Flags: net.FlagUp}, netip.MustParsePrefix(m.addr)
 }
 
 func (*countingMachine) Router() (netip.Addr, net.HardwareAddr) { return netip.Addr{}, nil }
 
 func TestRouteIsAskedOfTheMachineOnceASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := &countingMachine{}
+		m := &countingMachine{addr: "10.8.0.2/24"}
 		f := Finder{Machine: m}
 		addr := netip.MustParseAddr("10.8.0.1")
 		if got, want := formatRoute(f.RouteTo(addr)), "on link in 10.8.0.0/24"; got != want {
@@ -100,6 +104,19 @@ func TestRouteIsAskedOfTheMachineOnceASecond(t *testing.T) {
 		f.RouteTo(addr)
 		if second != first || m.looks != 2*first {
 			t.Errorf("the machine has had %d, %d and %d looks, want new ones only after a second", first, second, m.looks)
+		}
+	})
+}
+
+func TestTunnelIsNoticedAtItsFirstCaller(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &countingMachine{addr: "10.8.0.2/24"}
+		f := Finder{Machine: m}
+		f.Tunnels()
+
+		m.addr = "10.9.0.2/24"
+		if got, want := formatRoute(f.RouteTo(netip.MustParseAddr("10.9.0.1"))), "on link in 10.9.0.0/24"; got != want {
+			t.Errorf("the route is %q, want %q", got, want)
 		}
 	})
 }

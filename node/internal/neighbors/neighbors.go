@@ -54,9 +54,6 @@ type Config struct {
 	// Match reports whether this peer provides a key to the asking peer. prefix has the first 8 bytes of the
 	// key's digest. Match may be nil. It must be fast and safe for concurrent use.
 	Match func(asker peer.ID, from netip.Addr, prefix []byte) bool
-	// Heard, which may be nil, is called with the sender of each multicast except a question for Match, and of each answer to a
-	// multicast of this peer. It must be fast and safe for concurrent use.
-	Heard func(sender peer.ID, from netip.Addr)
 	// Machine is nil on the real computer.
 	Machine netaddr.Machine
 	Log     *slog.Logger
@@ -320,10 +317,6 @@ func (l *Network) logNeighborChange(what effect, h message) {
 // A peer that is not a neighbor yet gets an announcement, and so does a unicast that asks for an echo.
 // The reply to an unverified sender also asks for an echo.
 func (l *Network) answerDatagram(what effect, h message, d lan.Datagram, now time.Time) {
-	if (h.group || h.answers) && h.Type != presenceWant && l.config.Heard != nil {
-		l.config.Heard(h.sender, h.from.Addr().Unmap())
-	}
-
 	unknown := what == effectUnverified
 	if !needsAnswer(h, unknown) {
 		return

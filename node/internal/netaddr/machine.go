@@ -101,6 +101,15 @@ func IsContainerInterface(name string) bool {
 	return slices.ContainsFunc(containerNames, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
+// mobileNames are those of Android's modems (Qualcomm, MediaTek, Unisoc), of iOS, and of Linux (wwan0, or wwp0s20u4 with systemd).
+var mobileNames = []string{"rmnet", "r_rmnet", "rev_rmnet", "ccmni", "seth_", "sipa_eth", "pdp_ip", "ww"}
+
+// IsMobileInterface reports whether the name of an interface is typical of mobile data.
+func IsMobileInterface(name string) bool {
+	name = strings.TrimPrefix(name, "v4-") // Android's interface for IPv4, on top of one that has only IPv6
+	return slices.ContainsFunc(mobileNames, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+}
+
 func containerInterfaceAddrs() (addrs []netip.Addr) {
 	for _, a := range interfaceAddrs() {
 		if IsContainerInterface(a.name) {
@@ -111,8 +120,8 @@ func containerInterfaceAddrs() (addrs []netip.Addr) {
 }
 
 // HomeAddr returns the private IPv4 address at which other machines on the local network reach this one. It
-// prefers the address towards the internet, and then any interface that leads neither to containers nor into
-// a tunnel. It is invalid if the machine has no private IPv4 address.
+// prefers the address towards the internet, and then any interface that leads neither to containers, nor into
+// a tunnel, nor to mobile data. It is invalid if the machine has no private IPv4 address.
 func HomeAddr() netip.Addr {
 	_, source := Gateway()
 	return chooseHomeNetworkAddr(interfaceAddrs(), source)
@@ -142,7 +151,7 @@ func chooseHomeNetworkAddr(all []interfaceAddr, source netip.Addr) netip.Addr {
 		return a.flags&net.FlagUp == 0 || !a.addr.Is4() || !a.addr.IsPrivate()
 	})
 	near := slices.DeleteFunc(slices.Clone(all), func(a interfaceAddr) bool {
-		return a.flags&net.FlagPointToPoint != 0 || IsContainerInterface(a.name)
+		return a.flags&net.FlagPointToPoint != 0 || IsContainerInterface(a.name) || IsMobileInterface(a.name)
 	})
 	for _, a := range near {
 		if a.addr == source {

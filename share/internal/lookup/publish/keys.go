@@ -5,6 +5,7 @@ import (
 	"github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/store/access"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -53,6 +54,7 @@ func (pb *Publisher) KeysOf(r catalog.Record) (Keys, error) {
 
 // keysWithoutDirFiles is like KeysOf, but without the keys of the files in a directory.
 func (pb *Publisher) keysWithoutDirFiles(r catalog.Record) (k Keys, err error) {
+	area := access.AreaToAnnounce(pb.Node, r.Share)
 	r = pb.asAnnounced(r)
 	if !r.IsAnnounced() {
 		return k, nil
@@ -67,7 +69,7 @@ func (pb *Publisher) keysWithoutDirFiles(r catalog.Record) (k Keys, err error) {
 		share:     r.Key,
 		id:        r.ID,
 		scope:     r.Scope,
-		area:      r.Area,
+		area:      area,
 	}
 	k.Pairs = r.SweptPairs()
 	k.Words, err = pb.Catalog.WordKeysOf(r)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/share/internal/store/access"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 )
 
@@ -79,7 +80,7 @@ func (pb *Publisher) repeatRecords(ctx context.Context) error {
 		case records < recordsMax:
 			records++
 			one, cancel := context.WithTimeout(ctx, announceMax)
-			pb.putNameRecord(one, Keys{record: pb.nameRecordForShare(r), Reach: r.Reach(), area: r.Area})
+			pb.putNameRecord(one, Keys{record: pb.nameRecordForShare(r), Reach: r.Reach(), area: access.AreaToAnnounce(pb.Node, r.Share)})
 			cancel()
 		}
 	}

@@ -11,7 +11,7 @@
 //     another peer shares only with this peer is not re-shared until the user adds it.
 //   - A copy also inherits the area and the end of its original, and is in no list: Asker.ScopeToTell.
 //   - A share with an area rests in other local networks (area.go), until its user agrees to more (extension.go).
-//   - It also stays out of the tunnels that its area lacks, and out of tailnets: isBehindOtherTunnel.
+//   - It also stays out of mobile data and of the tunnels that its area lacks, and a LAN-only one out of all: judgeRoutes.
 //   - Pinned content is served by its ID alone, as replicas are. Only the index of its group has its name.
 //   - The shares of a closed network are held back in any other: EnterNetwork.
 //   - A restriction outlives its share. The catalog remembers it by its path, until the

@@ -23,12 +23,12 @@ type Asker struct {
 	isProxied func() bool // the connection seems local, but comes through a port proxy
 	isMember  func() bool // the peer is in a group with this one
 	wasCalled func() bool // this peer has dialled it, or a relay has brought the two together
-	wasHeard  func() bool // it can have found this peer by multicast through a tunnel, or by a lookup
+	wasHeard  func() bool // it can have found this peer by multicast, or by a lookup
 
 	// addrs returns the IP addresses of the peer's connections. It is nil for a question by multicast.
 	addrs func() []netip.Addr
-	// tunnels returns the subnets of this machine's tunnels, and routes the routes to the peer's private addresses. Both are nil
-	// for an imagined neighbor.
+	// tunnels returns the subnets of this machine's tunnels, and routes those of the peer's connections of the kind Via. Both are
+	// nil for an imagined neighbor.
 	tunnels func() []netip.Prefix
 	routes  func() []node.Route
 
@@ -44,10 +44,9 @@ func (ru *Rules) Asker(p peer.ID, via node.Via) Asker {
 	a.isProxied = sync.OnceValue(func() bool { return !ru.Node.IsLocal(p) })
 	a.isMember = sync.OnceValue(func() bool { return ru.IsMember != nil && ru.IsMember(p) })
 	a.wasCalled = sync.OnceValue(func() bool { return ru.wasCalled(p) })
-	a.wasHeard = sync.OnceValue(func() bool { return ru.Node.WasHeardInTunnel(p) })
 	a.addrs = sync.OnceValue(func() []netip.Addr { return ru.listAddrs(p) })
 	a.tunnels = ru.Node.Tunnels
-	a.routes = sync.OnceValue(func() []node.Route { return ru.Node.ListLocalRoutes(p) })
+	a.routes = sync.OnceValue(func() []node.Route { return ru.Node.ListRoutes(p, via) })
 	return a
 }
 
@@ -160,23 +159,35 @@ func (a Asker) isServed(r catalog.Record) bool {
 	return false
 }
 
-// isLocalFor reports whether the asker is local, and not behind a tunnel that the area of a share lacks.
+// isLocalFor reports whether the asker is local, and neither behind mobile data nor behind a tunnel that a share lacks.
 func (a Asker) isLocalFor(s report.Share) bool { return a.isLocal() && !a.isInOtherTunnel(s) }
 
+// isInOtherTunnel reports whether the asker only seems local, because of a private address.
 func (a Asker) isInOtherTunnel(s report.Share) bool {
-	return a.tunnels != nil && !s.Area.IsZero() && isBehindOtherTunnel(s, a.tunnels(), a.routes)
+	return a.Via == node.ViaLAN && a.findPassage(s) != passageOpen
+}
+
+func (a Asker) findPassage(s report.Share) passage {
+	goesAnywhere := s.Area.IsZero() && !s.Scope.LANOnly
+	if a.tunnels == nil || goesAnywhere {
+		return passageOpen
+	}
+	routes := a.routes() // first, because it notices a tunnel that has just come up
+	return judgeRoutes(s, a.tunnels(), routes)
 }
 
 // mayHaveAddress reports whether the asker is near, or may have been given this peer's address by its user. A far peer that this
-// one has dialled, for example for a link, was not. Neither was a peer to which another tunnel carries multicast.
+// one has dialled, for example for a link, was not. No address helps behind mobile data or a tunnel that has come up later.
 func (a Asker) mayHaveAddress(s report.Share) bool {
-	if a.Via != node.ViaLAN {
+	switch way := a.findPassage(s); {
+	case way == passageClosed:
+		return false
+	case a.Via != node.ViaLAN:
 		return !isTrue(a.wasCalled)
+	case way == passageByAddress:
+		return !isTrue(a.wasHeard) && !isTrue(a.wasCalled)
 	}
-	if !a.isInOtherTunnel(s) {
-		return true
-	}
-	return !isTrue(a.wasHeard) && !isTrue(a.wasCalled)
+	return true
 }
 
 // isIn reports whether the asker is in an area. That is in doubt only while this peer is also on a network outside it.

@@ -15,6 +15,7 @@ const vpn, secondVPN, tailnet = "10.8.0.0/24", "10.9.0.0/24", "100.90.0.2/32"
 var (
 	onLink  = node.Route{IsKnown: true, IsOnLink: true}
 	routed  = node.Route{IsKnown: true}
+	mobile  = node.Route{IsKnown: true, IsMobile: true}
 	unknown = node.Route{}
 )
 
@@ -61,19 +62,24 @@ func TestShareStaysOutOfOtherTunnels(t *testing.T) {
 		"a housemate who is also in it":    {"", vpn, routes{inTunnel(vpn), onLink}, true, true},
 		"routed, and also in it":           {"", vpn, routes{routed, inTunnel(vpn)}, false, false},
 		"a tunnel with the home's subnet":  {"", "192.168.1.0/24", routes{inTunnel("192.168.1.0/24")}, false, false},
-		"it was up before":                 {vpn, vpn, routes{inTunnel(vpn)}, true, true},
-		"an office behind the earlier one": {vpn, vpn, routes{behindTunnel(vpn)}, true, true},
-		"the earlier of two":               {vpn, both, routes{inTunnel(vpn)}, true, true},
+		"it was up before":                 {vpn, vpn, routes{inTunnel(vpn)}, false, true},
+		"an office behind the earlier one": {vpn, vpn, routes{behindTunnel(vpn)}, false, true},
+		"the earlier of two":               {vpn, both, routes{inTunnel(vpn)}, false, true},
 		"the later of two":                 {vpn, both, routes{inTunnel(secondVPN)}, false, false},
 		"the earlier one is down":          {vpn, secondVPN, routes{routed}, false, true},
 		"a tailnet that was up before":     {tailnet, tailnet, routes{behindTunnel(tailnet)}, false, false},
 		"an unknown route":                 {"", vpn, routes{unknown}, false, false},
 		"an unknown route, and no tunnel":  {"", "", routes{unknown}, true, true},
+		"an unknown route, and an old one": {vpn, vpn, routes{unknown}, false, true},
+		"mobile data":                      {"", "", routes{mobile}, false, false},
+		"mobile data, stored as a tunnel":  {vpn, "", routes{mobile}, false, false},
+		"a housemate with mobile data":     {"", "", routes{mobile, onLink}, true, true},
 		"no connection is left":            {"", vpn, nil, false, false},
 	} {
 		r := addedAtHome(c.atAdd)
-		if !callerAtHome(false, c.now, c.routes...).Allows(r) {
-			t.Errorf("%s: a caller that was given the address is refused", name)
+		byAddress := c.plain || c.now == tailnet
+		if got := callerAtHome(false, c.now, c.routes...).Allows(r); got != byAddress {
+			t.Errorf("%s: Allows = %v for a caller that was given the address, want %v", name, got, byAddress)
 		}
 
 		joined := callerAtHome(true, c.now, c.routes...)
@@ -109,10 +115,64 @@ func TestDownloadIsNotSeededIntoATunnel(t *testing.T) {
 	}
 }
 
-func TestPeerInAnotherTunnelIsTreatedAsFar(t *testing.T) {
+func TestCallerWithAPublicAddressIsJudgedByItsRoute(t *testing.T) {
+	t.Parallel()
+	const publicVPN = "44.1.0.2/32"
+	for name, c := range map[string]struct {
+		atAdd, now string
+		route      node.Route
+		want       bool
+	}{
+		"a forwarded port, beside a later VPN": {"", vpn, routed, true},
+		"a later VPN":                          {"", publicVPN, behindTunnel(publicVPN), false},
+		"an earlier VPN":                       {publicVPN, publicVPN, behindTunnel(publicVPN), true},
+		"a later tailnet":                      {"", tailnet, behindTunnel(tailnet), true},
+		"mobile data":                          {"", "", mobile, false},
+	} {
+		a := callerAtHome(false, c.now, c.route)
+		a.Via = node.ViaDirect
+		if got := a.Allows(addedAtHome(c.atAdd)); got != c.want {
+			t.Errorf("%s: Allows = %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestLANOnlyShareWithoutAnAreaEntersNoTunnel(t *testing.T) {
+	t.Parallel()
+	r := catalog.Record{Own: true}
+	r.Scope.LANOnly = true
+	for route, want := range map[node.Route]bool{inTunnel(vpn): false, mobile: false, onLink: true} {
+		if got := callerAtHome(false, vpn, route).Allows(r); got != want {
+			t.Errorf("%+v: Allows = %v, want %v", route, got, want)
+		}
+	}
+}
+
+// Release 0.7.0 has stored each tap device as a local network.
+func TestTapDeviceThatWasANetworkIsAnEarlierVPN(t *testing.T) {
+	t.Parallel()
+	tap := node.LocalNetwork{Subnets: subnets(vpn)}
+	route := inTunnel(vpn)
+	route.Tap = &tap
+	r := addedIn(on(home, tap))
+
+	if !callerAtHome(true, vpn, route).Allows(r) {
+		t.Error("the tap device no longer gets the share")
+	}
+	if callerAtHome(false, vpn, inTunnel(vpn)).Allows(r) {
+		t.Error("a later tunnel with its subnet gets the share")
+	}
+
+	r.Scope.LANOnly = true
+	if callerAtHome(false, vpn, route).Allows(r) {
+		t.Error("the tap device gets a LAN-only share")
+	}
+}
+
+func TestPeerInATailnetIsTreatedAsFar(t *testing.T) {
 	t.Parallel()
 	r := addedAtHome("")
-	a := callerAtHome(false, vpn, inTunnel(vpn))
+	a := callerAtHome(false, tailnet, behindTunnel(tailnet))
 	if got := a.ScopeToTell(r).Bounds.Area; got != report.AreaElsewhere {
 		t.Errorf("its copy has the area %v, want %v", got, report.AreaElsewhere)
 	}
