@@ -9,6 +9,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/share/internal/store/access"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/manifest"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -32,6 +33,7 @@ func (pb *Publisher) decideWithdrawal(changed catalog.Record, live iter.Seq2[cat
 	if err != nil {
 		return nil, err
 	}
+	area := access.AreaToAnnounce(pb.Node, changed.Share)
 	if !changed.Area.IsZero() || !pb.Terms.Now().HasReachedFar(changed.Term) {
 		changed.Scope.LANOnly = true
 	}
@@ -56,7 +58,7 @@ func (pb *Publisher) decideWithdrawal(changed catalog.Record, live iter.Seq2[cat
 	}
 	p := pendingWithdrawal{LANOnly: changed.Scope.LANOnly && (!known || old.LANOnly)}
 	if p.LANOnly {
-		p.Area = changed.Area
+		p.Area = area
 	}
 	m := report.Manifest{Name: changed.Name, Publisher: changed.Envelope.Sender, Seq: max(changed.Seq, old.Seq), Expires: changed.Expires}
 	p.Envelope, err = manifest.Withdraw(m, pb.Node.Key(), time.Now())
