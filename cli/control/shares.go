@@ -321,7 +321,7 @@ func (s *Server) describeAdded(ctx context.Context, sh share.Share, announced sh
 		GoesFar:          mayGoFar,
 		ViaBootstrap:     mayGoFar && s.cfg.Node.HasNearBootstrapPeer(),
 		AmbiguousSubnets: s.formatSubnets(share.AmbiguousSubnets(sh.Area)),
-		Tunnels:          s.formatSubnets(share.TunnelsOf(sh.Area)),
+		Tunnels:          s.formatSubnets(s.listIncludedTunnels(sh)),
 		WebLink:          s.links.ShareOnPage(sh, webPage),
 		Problems:         api.ProblemsOf(sh),
 		Obstacles:        s.findShareObstacles(ctx, sh, reach),
