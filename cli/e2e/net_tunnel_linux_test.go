@@ -239,14 +239,14 @@ func TestMobileDataGetsNoShareOfThisNetwork(t *testing.T) {
 	ann.typeLine(0, `set -e; ip link set rmnet0 multicast off; ip route add default via 10.77.0.2
 		ip rule add from 10.55.0.2 table 55; ip route add default dev rmnet0 table 55`)
 
-	ann.Serve(t, "daemon", "--listen", "4001")
+	annsID := ann.Serve(t, "daemon", "--listen", "4001").ID()
 	if screen := ann.typeLine(0, "echo 1 >plain; echo 2 >local; p2pshare add plain && p2pshare add --lan-only local"); strings.Contains(screen, "VPN") {
 		t.Errorf("add calls mobile data a VPN:\n%s", screen)
 	}
 
 	for _, at := range []string{"/ip4/10.55.0.2/tcp/4001", "/ip4/10.55.0.2/udp/4001/quic-v1"} {
 		for _, name := range []string{"plain", "local"} {
-			bob.typeLine(3, "p2pshare get "+name+" --peer "+at+"/p2p/"+strings.TrimSpace(ann.typeLine(0, "p2pshare id -q")))
+			bob.typeLine(3, "p2pshare get "+name+" --peer "+at+"/p2p/"+annsID)
 		}
 	}
 	newShellUser(t, hosts[1]).typeLine(0, "p2pshare get plain && p2pshare get local")
@@ -260,6 +260,9 @@ func TestTapDeviceBesideARouterIsAVPN(t *testing.T) {
 	vpn := nw.Hub("vpn")
 	nw.AddInterface(ann.Netns, "tap0", "10.8.0.1/24", vpn)
 	nw.AddInterface(bob.Netns, "eth0", "10.8.0.2/24", vpn)
+	for _, dev := range []string{"eth0", "tap0"} { // Linux takes up to a second to report a carrier
+		ann.awaitScreen("ip link show "+dev, "state UP")
+	}
 
 	ann.Serve(t, "daemon", "--listen", "4001")
 	ann.expect(0, "echo 1 >plain; p2pshare add plain", "tunnel is up (10.8.0.0/24)")

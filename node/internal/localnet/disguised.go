@@ -15,7 +15,7 @@ import (
 type sortedInterfaces struct {
 	mobile []netaddr.Interface
 	others []netaddr.Interface // a tap device that is a VPN has the flags of a tunnel here
-	taps   map[int]*Network    // the networks that those devices imitate, by the index of the interface
+	taps   map[int]*Network    // the networks that those devices imitate, by the index of the interface; nil without a carrier
 }
 
 func (sys system) sortInterfaces(all []netaddr.Interface) sortedInterfaces {
@@ -29,15 +29,31 @@ func (sys system) sortInterfaces(all []netaddr.Interface) sortedInterfaces {
 
 		// A VPN needs another way out. Without one, the tap device is the network of a virtual machine or a container.
 		hasOtherRouter := hasMobileData || slices.ContainsFunc(sys.routers, func(r router) bool { return r.index != i.Index })
-		if sys.isTap(i.Name) && hasOtherRouter {
-			if n, ok := sys.describeNetwork(i); ok {
-				sorted.taps[i.Index] = &n
-				i.Flags |= net.FlagPointToPoint
-			}
+		if looksLikeEthernet(i.Flags) && sys.isTap(i.Name) && hasOtherRouter {
+			sorted.taps[i.Index] = sys.describeTap(i)
+			i.Flags |= net.FlagPointToPoint
 		}
 		sorted.others = append(sorted.others, i)
 	}
 	return sorted
+}
+
+// looksLikeEthernet ignores the carrier, because Linux reports that up to a second after the first packet.
+func looksLikeEthernet(flags net.Flags) bool { return isConnectedLAN(flags | net.FlagRunning) }
+
+func (sys system) describeTap(i netaddr.Interface) *Network {
+	if n, ok := sys.describeNetwork(i); ok {
+		return &n
+	}
+	return nil
+}
+
+// withoutIdleTaps returns others, except the tap devices whose VPN is not connected.
+func (s sortedInterfaces) withoutIdleTaps() []netaddr.Interface {
+	return slices.DeleteFunc(slices.Clone(s.others), func(i netaddr.Interface) bool {
+		network, isTap := s.taps[i.Index]
+		return isTap && network == nil
+	})
 }
 
 func (sys system) isMobile(name string) bool {

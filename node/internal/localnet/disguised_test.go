@@ -18,7 +18,9 @@ func TestTapDevicesAndMobileDataAreNoLocalNetworks(t *testing.T) {
 	}{
 		"a tap device beside a router":    {system{routers: atFirst}, "eth0", "tap0", lan, first, second},
 		"one that its driver reveals":     {system{routers: atFirst, taps: []string{"zt0"}}, "eth0", "zt0", lan, first, second},
-		"one beside mobile data":          {system{}, "wwan0", "tap0", lan, "", second},
+		"one without a carrier":           {system{routers: atFirst}, "eth0", "tap0", lan &^ net.FlagRunning, first, "[]"},
+		"a tunnel with such a name":       {system{routers: atFirst}, "eth0", "OpenVPN Wintun", net.FlagUp, first, second},
+		"a tap device beside mobile data": {system{}, "wwan0", "tap0", lan, "", second},
 		"one with the only router":        {system{routers: atSecond}, "eth0", "tap0", lan, both, "[]"},
 		"one on a machine with no router": {system{}, "eth0", "tap0", lan, both, "[]"},
 		"a second cable":                  {system{routers: atFirst}, "eth0", "eth1", lan, both, "[]"},
@@ -41,17 +43,19 @@ func TestTapDevicesAndMobileDataAreNoLocalNetworks(t *testing.T) {
 }
 
 func TestConnectionLeavesByTheInterfaceThatWasCalled(t *testing.T) {
-	const wifi, mobile, tunnel = "192.168.1.2", "100.70.0.2", "10.8.0.2"
+	const wifi, mobile, tunnel, newTap = "192.168.1.2", "100.70.0.2", "10.8.0.2", "10.9.0.2"
 	var f Finder
 	lookAt(&f, 0, system{},
 		link(1, "wlan0", lan, wifi+"/24"),
 		link(2, "rmnet0", net.FlagUp, mobile+"/32"),
-		link(3, "tun0", lan|net.FlagPointToPoint, tunnel+"/24"))
+		link(3, "tun0", lan|net.FlagPointToPoint, tunnel+"/24"),
+		link(4, "tap0", lan&^net.FlagRunning, newTap+"/24"))
 
 	for name, c := range map[string]struct{ from, called, usualSource, want string }{
 		"the carrier, without Wi-Fi":          {"100.70.0.9", "0.0.0.0", mobile, "mobile"},
 		"the carrier, beside Wi-Fi":           {"10.90.0.2", mobile, wifi, "mobile"},
 		"an office behind the tunnel":         {"10.20.0.5", tunnel, wifi, "routed in 10.8.0.0/24"},
+		"a tap device that has just come up":  {"10.9.0.1", newTap, newTap, "on link in 10.9.0.0/24"},
 		"an office behind the router":         {"10.20.0.5", wifi, wifi, "routed"},
 		"the called address is unknown":       {"10.20.0.5", "0.0.0.0", wifi, "routed"},
 		"a housemate at the tunnel's address": {"192.168.1.7", tunnel, wifi, "on link"},

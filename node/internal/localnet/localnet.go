@@ -129,7 +129,7 @@ func (f *Finder) recordLook(interfaces []netaddr.Interface, sys system, now time
 	earlier := f.links
 	f.interfaces = sys.sortInterfaces(interfaces)
 	f.routes = map[netip.Addr]Route{}
-	f.tunnels = listTunnels(f.interfaces.others)
+	f.tunnels = listTunnels(f.interfaces.withoutIdleTaps())
 	f.networks = nil
 	f.links = map[linkKey]linkHistory{}
 	f.foundAt = now

@@ -13,7 +13,7 @@ func examineSystem(interfaces []netaddr.Interface) system {
 	for _, i := range interfaces {
 		virtual := "/sys/devices/virtual/net/" + i.Name
 		switch {
-		case !isConnectedLAN(i.Flags) || netaddr.IsContainerInterface(i.Name): // a host may have hundreds of these
+		case !looksLikeEthernet(i.Flags) || netaddr.IsContainerInterface(i.Name): // a host may have hundreds of these
 		case canOpen(virtual + "/tun_flags"):
 			sys.taps = append(sys.taps, i.Name)
 		case isContained && canOpen(virtual): // a container that has its host's Wi-Fi moves with that
