@@ -18,7 +18,9 @@ func TunnelsOf(a report.Area) []netip.Prefix {
 // AddTunnels returns an area that records these tunnels. The private ones count as local in it, unless the share is LAN-only.
 func AddTunnels(a report.Area, tunnels []netip.Prefix) report.Area {
 	for _, subnet := range tunnels {
-		a.Networks += " " + tunnelLabel + subnet.String()
+		if !slices.Contains(listSubnets(a.Networks, tunnelLabel), subnet) {
+			a.Networks += " " + tunnelLabel + subnet.String()
+		}
 	}
 	return a
 }

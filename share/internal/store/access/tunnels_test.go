@@ -197,3 +197,11 @@ func TestOnlyPrivateTunnelsCount(t *testing.T) {
 		t.Errorf("TunnelsOf = %s, want %s", got, private)
 	}
 }
+
+func TestTunnelIsRecordedOnce(t *testing.T) {
+	t.Parallel()
+	area := AddTunnels(addedAtHome(vpn).Area, subnets(vpn+" "+secondVPN))
+	if got, want := fmt.Sprint(TunnelsOf(area)), "["+vpn+" "+secondVPN+"]"; got != want {
+		t.Errorf("TunnelsOf = %s, want %s", got, want)
+	}
+}
