@@ -102,5 +102,5 @@ func openInterpreter(l *Library) *words.Interpreter {
 		probedAddrs = func(string) []netip.Addr { return nil }
 	}
 	return words.New(words.Config{Dir: l.dir, Node: l.node, Catalog: l.catalog, Book: l.book, Resolver: l.resolver, Searcher: &l.searcher,
-		Opener: l.opener, FindDevice: l.ResolveReceiver, ProbedAddrs: probedAddrs, IsKey: isKey, KeepsNoHistory: l.cfg.NoActivity, Log: l.log})
+		Opener: l.opener, FindDevice: l.FindDevice, ProbedAddrs: probedAddrs, IsKey: isKey, KeepsNoHistory: l.cfg.NoActivity, Log: l.log})
 }

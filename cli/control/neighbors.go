@@ -416,7 +416,7 @@ func (b *neighborBrowser) sortedNeighbors() []*Neighbor {
 func (s *Server) listDeviceOrFail(ctx context.Context, out *api.Stream, what share.What, peers []peer.AddrInfo, notFound error) error {
 	name := share.Escape(string(what.Name))
 	s.cfg.Library.CallDevice(ctx, name, peers)
-	device, err := s.cfg.Library.ResolveReceiver(name)
+	device, err := s.cfg.Library.FindDevice(name)
 	if errors.Is(err, share.ErrNotFound) {
 		return s.explainDownloadError(ctx, what, notFound)
 	}

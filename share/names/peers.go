@@ -232,6 +232,16 @@ func IsTypedAlias(text, alias string) bool {
 	return alias != "" && (strings.EqualFold(text, alias) || strings.EqualFold(inner, alias))
 }
 
+// TrimTypedAlias returns the name of a device without the spaces and quotes that IsTypedAlias ignores, and with straight
+// apostrophes.
+func TrimTypedAlias(text string) string {
+	text = straightenApostrophes(strings.TrimSpace(text))
+	if inner, isQuoted := cutQuotes(text); isQuoted {
+		return inner
+	}
+	return text
+}
+
 func straightenApostrophes(s string) string {
 	return strings.Map(func(r rune) rune {
 		if strings.ContainsRune("’‘´`ʼ", r) {

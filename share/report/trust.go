@@ -72,6 +72,24 @@ var (
 	ErrBookFull = errors.New("trust.txt is full")
 )
 
+// NamesakeError means that only other devices have a name that has meant one device before. It matches ErrRefused.
+type NamesakeError struct {
+	Name   string    // as the user has typed it, without quotes
+	Meant  peer.ID   // the device that the name has meant
+	Others []peer.ID // the devices that have the name now; at least one
+}
+
+func (e *NamesakeError) Error() string {
+	var others []string
+	for _, p := range e.Others {
+		others = append(others, p.String())
+	}
+	return fmt.Sprintf(`"%s" meant the device %s last time, but the name is now used by %s`,
+		names.EscapeCut(e.Name, names.WhatShownMax), e.Meant, strings.Join(others, " and "))
+}
+
+func (e *NamesakeError) Is(target error) bool { return target == ErrRefused }
+
 // peerIDPrefix is the beginning of all peer IDs.
 const peerIDPrefix = "12D3KooW"
 

@@ -14,6 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // FindDevice finds the peer that the user has named: a contact or an ID, else an address, else the name that a device gives
@@ -35,15 +36,42 @@ func (s *Server) findDeviceAmong(ctx context.Context, name string, named []peer.
 	if at, err := share.ParsePeer(name); err == nil {
 		return s.dialDevice(ctx, at)
 	}
+
 	s.cfg.Library.CallDevice(ctx, name, named)
+	return s.resolveDeviceName(ctx, name)
+}
+
+// resolveDeviceName waits for the neighbors before it gives up, because this peer may have just started.
+func (s *Server) resolveDeviceName(ctx context.Context, name string) (peer.ID, error) {
+	if _, err := s.cfg.Library.FindDevice(name); errors.Is(err, share.ErrNotFound) {
+		s.cfg.MeetNeighbors(ctx) // ignore the error, because the name may be known from an earlier command
+	}
+
 	p, err := s.cfg.Library.ResolveReceiver(name)
-	if errors.Is(err, share.ErrNotFound) && s.cfg.MeetNeighbors(ctx) == nil { // this peer may have just started
+	if errors.Is(err, share.ErrRefused) && s.cfg.MeetNeighbors(ctx) == nil { // a namesake may have answered first
 		p, err = s.cfg.Library.ResolveReceiver(name)
+	}
+
+	if namesake, ok := errors.AsType[*report.NamesakeError](err); ok {
+		return "", explainNamesake(namesake)
 	}
 	if errors.Is(err, share.ErrNotFound) {
 		return "", fault.Of(err).WithHint("%s", s.adviseOnUnknownDevice(name)).OfKind("no_such_device")
 	}
 	return p, err
+}
+
+func explainNamesake(e *report.NamesakeError) error {
+	petname := "NAME"
+	if _, err := share.ParsePetname(e.Name); err == nil {
+		petname = fault.QuoteForShell(e.Name)
+	}
+
+	refusal := fault.Of(e)
+	for _, p := range e.Others {
+		refusal = refusal.AddHint("if you mean the new device: p2pshare trust " + p.String() + " --as " + petname)
+	}
+	return refusal
 }
 
 const addressHint = "name it as IP:PORT; p2pshare id shows both there, while for example p2pshare receive runs"

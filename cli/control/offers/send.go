@@ -391,7 +391,7 @@ func listFriendsAndMembers(self peer.ID, friends []share.Friend, members []peer.
 
 // findReceiver finds the peer that the user has named. The name may also be the code of a request for files.
 func (s *Server) findReceiver(ctx context.Context, name string, named []peer.AddrInfo, note func(string)) (peer.ID, error) {
-	_, err := s.cfg.Library.ResolveReceiver(name)
+	_, err := s.cfg.Library.FindDevice(name)
 	if link, noCode := share.ParseCodeLink(name); errors.Is(err, share.ErrNotFound) && noCode == nil {
 		o := share.ReceiveOptions{Peers: slices.Concat(link.Peers, named, s.cfg.Peers), Send: true}
 		o.Missed = WarnOfMisses(func(w *api.Warning) { note(w.Message) })

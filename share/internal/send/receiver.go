@@ -2,6 +2,7 @@ package send
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -9,13 +10,49 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// ResolveReceiver returns the peer that a user means by a text; see share.Library.ResolveReceiver.
+// ResolveReceiver returns the peer that may get files under a typed name; see share.Library.ResolveReceiver.
 func (of *Office) ResolveReceiver(text string) (peer.ID, error) {
+	if p, ok := of.findContactOrID(text); ok {
+		return p, nil
+	}
+
+	meant, err := of.Book.RecallDevice(text)
+	if err != nil {
+		return "", err
+	}
+	if meant == "" {
+		return of.findAndRememberDevice(text)
+	}
+
+	online := of.findOnlineDevices(text)
+	if len(online) > 0 && !slices.Contains(online, meant) {
+		return "", &report.NamesakeError{Name: names.TrimTypedAlias(text), Meant: meant, Others: online}
+	}
+	return meant, nil
+}
+
+func (of *Office) findAndRememberDevice(text string) (peer.ID, error) {
+	p, err := of.FindDevice(text)
+	if err != nil {
+		return "", err
+	}
+	if err := of.Book.RememberDevice(text, p); err != nil {
+		return "", err
+	}
+	return p, nil
+}
+
+// FindDevice returns the peer that has a typed name now; see share.Library.FindDevice.
+func (of *Office) FindDevice(text string) (peer.ID, error) {
 	if p, ok := of.findContactOrID(text); ok { // before a stranger, who can choose any name
 		return p, nil
 	}
 
-	found := of.findDevices(text)
+	found := of.findOnlineDevices(text)
+	if len(found) == 0 {
+		found = of.Desk.PeersWithAlias(text)
+	}
+
 	shown := names.EscapeCut(text, names.WhatShownMax)
 	switch len(found) {
 	case 1:
@@ -46,16 +83,13 @@ func (of *Office) findContactOrID(text string) (peer.ID, bool) {
 	return "", false
 }
 
-// findDevices returns the online devices with this name or short ID, or else those of earlier offers.
-func (of *Office) findDevices(text string) (found []peer.ID) {
+// findOnlineDevices returns the online devices with this name or short ID.
+func (of *Office) findOnlineDevices(text string) (found []peer.ID) {
 	for _, n := range of.Words.ListDevices() {
 		isNamed := names.IsTypedAlias(text, n.Alias) || names.IsTypedAlias(text, names.Escape(n.Alias))
 		if isNamed || names.IsShortPeer(text, n.ID) {
 			found = append(found, n.ID)
 		}
-	}
-	if len(found) == 0 {
-		return of.Desk.PeersWithAlias(text)
 	}
 	return found
 }

@@ -54,7 +54,7 @@ type Config struct {
 	Resolver *resolve.Resolver
 	Searcher *search.Searcher
 	Opener   *reader.Opener
-	// FindDevice implements Library.ResolveReceiver of package share.
+	// FindDevice implements Library.FindDevice of package share.
 	FindDevice func(name string) (peer.ID, error)
 	// ProbedAddrs is that of share.Config.
 	ProbedAddrs func(name string) []netip.Addr

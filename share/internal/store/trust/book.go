@@ -55,7 +55,7 @@ type Book struct {
 
 type bookLine struct {
 	text  string
-	entry any // report.Friend, report.Choice, report.Blocked, or nil
+	entry any // report.Friend, report.Choice, report.Blocked, namedDevice, or nil
 
 	problem       string // what is wrong with the line; empty: nothing
 	blocksUnknown bool   // the line should block a peer or some content, but has no valid ID

@@ -30,7 +30,10 @@ func (b *Book) TrustPeer(p peer.ID, name names.Petname) (report.Friend, error) {
 	if other, ok := said.Friend(name); ok && other.Peer != p {
 		return f, report.Errorf("%w: %q is %s", report.ErrPetnameTaken, names.Escape(string(name)), other.Peer)
 	}
-	_, err = b.editAndSaveEntries(matchFriend(p), f)
+
+	isOldPetname := matchFriend(p)
+	isOldMeaning := matchDevice(string(name))
+	_, err = b.editAndSaveEntries(func(e any) bool { return isOldPetname(e) || isOldMeaning(e) }, f)
 	return f, err
 }
 

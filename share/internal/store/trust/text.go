@@ -27,6 +27,7 @@ import (
 //	version 1
 //	peer 12D3KooW… as "ann" since 2026-11-29T15:04:05Z
 //	name "report.pdf" of 12D3KooW… is b3:9f3c… tier 3 among 1 since 2026-11-29T15:04:05Z
+//	device "laptop" is 12D3KooW…
 //	block 12D3KooW… since 2026-11-29T15:04:05Z
 //	block b3:9f3c… since 2026-11-29T15:04:05Z
 //
@@ -236,6 +237,12 @@ func parseBookEntry(line string) (any, error) {
 		c.Among = p.readNumber(1, 1<<20)
 		c.Since = p.readSinceTime()
 		entry = c
+	case "device":
+		anyText := func(s string) (string, error) { return s, nil }
+		d := namedDevice{name: readQuoted(p, anyText, "")}
+		p.expectWord("is")
+		d.peer = p.readPeer()
+		entry = d
 	case "block":
 		var b report.Blocked
 		if strings.HasPrefix(p.peekWord(), "b3:") {
@@ -363,6 +370,8 @@ func formatEntry(entry any) string {
 			id = e.ID.String()
 		}
 		return fmt.Sprintf("name %s of %s is %s tier %d among %d", strconv.Quote(string(e.Name)), e.Publisher, id, e.Tier, e.Among) + at(e.Since)
+	case namedDevice:
+		return fmt.Sprintf("device %s is %s", strconv.Quote(e.name), e.peer)
 	case report.Blocked:
 		if !e.ID.IsZero() {
 			return "block " + e.ID.String() + at(e.Since)
