@@ -518,7 +518,7 @@ func describePassingOn(s *config.Settings, req jobs.GetRequest, d *api.Done) str
 }
 
 // askForSimilarName offers the similar names that err suggests for a name that was not found. It returns the one that the user
-// accepts, or "".
+// accepts, or "". Enter accepts none, because any device can share a file under a similar name.
 func askForSimilarName(ctx context.Context, con *console.Console, what string, err error) string {
 	if err == nil || !con.IsInteractive() {
 		return ""
@@ -526,7 +526,10 @@ func askForSimilarName(ctx context.Context, con *console.Console, what string, e
 
 	intro := fmt.Sprintf("%q was not found, but this network has a similar name.\n", what)
 	for _, name := range fault.Of(err).Similar {
-		if ctx.Err() == nil && con.Confirm(ctx, fmt.Sprintf("%sDownload %q?", intro, name)) {
+		if ctx.Err() != nil {
+			break
+		}
+		if agrees, _ := con.AskForConsent(ctx, fmt.Sprintf("%sDownload %q?", intro, name)); agrees {
 			return name
 		}
 		intro = ""
