@@ -70,7 +70,7 @@ export async function unpin(request, name) {
   } catch (error) {
     if (error.kind !== 'pin_other_device') throw error
     if (!await ask(t.stopCopiesAsk(name), t.belongsTo(nameOwner(error.values)) + ' ' + t.mayBeLastCopies, t.stopCopies)) return
-    await remove('pins', request)
+    await remove('pins', { ...request, force: true })
   }
   tell(t.copiesStopped(name))
 }

@@ -125,7 +125,7 @@ function makeRow({ dir: path, name: given }) {
   const addFirst = makeInviter()
   const stop = plain(button(t.stopSyncing, t.onThing(t.stopSyncing, name), async () => {
     const means = await explainLeaving(t.stopSyncingMeans, path)
-    if (await ask(t.stopSyncingAsk(name), means, t.stopSyncing, () => remove('sync', { dir: path }))) tell(t.notSyncedNow(name))
+    if (await ask(t.stopSyncingAsk(name), means, t.stopSyncing, () => remove('sync', { dir: path, yes: true }))) tell(t.notSyncedNow(name))
   }))
   const pause = makePause(path, name)
   const news = [makeQuestion, makeCode, makeDepartures, makeUnaskedLoss, makeConflicts, makeKept, makeLost, makeProblems, makeLinks].map(make => make(path, name))
@@ -253,7 +253,7 @@ function makeDevice(device, path, folder) {
   const drop = plain(button(t.removeDevice, '', async () => {
     const { label, peer } = device
     const means = await explainLeaving(t.removeDeviceMeans, path, device)
-    if (await ask(t.removeDeviceAsk(label, folder), means, t.remove, () => post('sync', { dir: path, remove: peer }))) tell(t.deviceRemoved(label, folder))
+    if (await ask(t.removeDeviceAsk(label, folder), means, t.remove, () => post('sync', { dir: path, remove: peer, yes: true }))) tell(t.deviceRemoved(label, folder))
   }))
   return {
     element: h('li', { class: 'item' }, h('div', { class: 'text' }, h('p', {}, name), state), h('div', { class: 'acts' }, drop)),
