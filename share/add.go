@@ -80,6 +80,9 @@ type AddOutcome struct {
 // with a warning. Those lose what the new share excludes.
 // A path that is added with a restriction is taken out of the user's wider shares that contain it.
 //
+// Add waits up to ten seconds for files that a program is writing. Then it shares what is there, and lists them in
+// Share.Unfinished. Run shares each of them once more when it rests.
+//
 // Peers on the local network can find the share at once, and other peers after Announce.
 //
 // It returns ErrNotShareable for special files and for the data directory, ErrModified for a file that keeps

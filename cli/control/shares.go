@@ -74,6 +74,9 @@ type Added struct {
 	Watched   bool            `json:"watched,omitempty"` // true: when the files change, the new version is shared automatically
 	Scope     share.Scope     `json:"scope,omitzero"`    // who may find and download the share; left out: everybody
 
+	// the files that a program is still writing; each is shared once more when it rests; untrusted text: escape it before showing
+	Unfinished []string `json:"unfinished,omitempty"`
+
 	Until    time.Time `json:"until,omitzero"`      // time at which the share is removed; left out: never
 	HeldBack bool      `json:"held_back,omitempty"` // true: it belongs to a closed network that this peer is not in
 	// true: the share ends with the command of the request; left out: it lasts until it is removed or expires
@@ -183,6 +186,8 @@ type Listed struct {
 	// network); paused; stopped (its command has ended); expired; held_back; or suspended (it is restricted under another path)
 	Standing share.Standing `json:"standing,omitempty"`
 	Until    time.Time      `json:"until,omitzero"` // time at which the share is removed; left out: never
+
+	Unfinished []string `json:"unfinished,omitempty"` // for a share: as in Added
 
 	Hidden  bool     `json:"hidden,omitempty"`  // for a shared directory: true if it includes hidden files
 	Exclude []string `json:"exclude,omitempty"` // for a shared directory: patterns of files and directories that are left out
@@ -315,6 +320,7 @@ func (s *Server) describeAdded(ctx context.Context, sh share.Share, announced sh
 		Path:             sh.Path,
 		Scope:            sh.Scope,
 		Watched:          sh.Watched,
+		Unfinished:       sh.Unfinished,
 		Until:            sh.Term.Until,
 		HeldBack:         sh.HeldBack != "",
 		EndsWithCommand:  s.cfg.Library.EndsWithCommands(sh),
@@ -369,7 +375,7 @@ func (s *Server) listShares(r *http.Request, out *api.Stream) error {
 			how, _ = s.cfg.Library.AddOptionsOf(sh.Path) // downloaded directories have none
 		}
 		err = out.SendLine(&Listed{Name: string(sh.Name), ID: sh.ID, Kind: sh.Kind, Size: size, Lacking: lacking,
-			Path: sh.Path, State: string(sh.State), Files: sh.Files, Added: sh.Added, Mirrors: sh.Mirrors, Note: sh.Note,
+			Path: sh.Path, State: string(sh.State), Files: sh.Files, Added: sh.Added, Mirrors: sh.Mirrors, Note: sh.Note, Unfinished: sh.Unfinished,
 			Owner: string(sh.Owner.Kind), Watch: s.describeWatchState(sh), Scope: sh.Scope, Kept: s.cfg.Library.Kept(sh.Scope), HeldBack: sh.HeldBack != "",
 			Download: sh.Download, Standing: s.cfg.Library.StandingOf(sh), Until: sh.Term.Until, Hidden: how.Hidden, Exclude: how.Exclude, Problems: api.ProblemsOf(sh)})
 		out.AbortIfCutOff()

@@ -46,6 +46,9 @@ type GetOptions = struct {
 	Tried        func(Tried)
 }
 
+// UnfinishedText describes Got.Unfinished.
+const UnfinishedText = "this version is unfinished, because a program on its publisher's device was still writing; get it again later"
+
 // UnconfirmedText describes Got.Unconfirmed.
 const UnconfirmedText = "no other device confirms this name, so there may be a newer version"
 
@@ -93,6 +96,9 @@ type Got struct {
 
 	// true: no other peer has confirmed the name, so this is the version of an earlier download, and there may be a newer one
 	Unconfirmed bool `json:"unconfirmed,omitempty"`
+
+	// true: the publisher has shared this version while a program was still writing the file, or a file of the directory
+	Unfinished bool `json:"unfinished,omitempty"`
 
 	// Text is the message of an offer that Peer.Download of package share has received by its code. It is untrusted.
 	Text string `json:"-"`

@@ -84,6 +84,8 @@ type Manifest struct {
 	// Watched says whether the publisher shares changes automatically. It is nil for a file that is not watched, and in
 	// manifests from earlier versions.
 	Watched *bool `json:"watched,omitempty"`
+	// Unfinished is true if a program was still writing the file, or a file of the directory, when it was shared.
+	Unfinished bool `json:"unfinished,omitempty"`
 	// Private is true for a file that not all users of the publisher's machine may read. A directory has Attrs instead.
 	Private bool `json:"private,omitempty"`
 	// Executable is true for a single file that its owner may run.

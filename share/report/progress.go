@@ -107,6 +107,14 @@ func (m *Meter) Queued(waits string) {
 	})
 }
 
+// SetWaits says what the present phase waits for, in a text that is safe for a terminal. An empty text ends the wait.
+func (m *Meter) SetWaits(waits string) {
+	m.changeAndReport(func() bool {
+		m.current.Waits = waits
+		return true
+	})
+}
+
 // Asks records that a request for data was sent. This starts PhaseFetching, except in PhaseQueued.
 func (m *Meter) Asks() {
 	m.changeAndReport(func() bool { return m.current.Phase != PhaseQueued && m.enterPhase(PhaseFetching) })
@@ -342,7 +350,7 @@ type Progress struct {
 	Peers   []SourceProgress `json:"peers,omitempty"` // contribution of each source, most bytes first
 	Files   int64            `json:"files,omitempty"` // for a directory: number of completed files
 	Name    string           `json:"name,omitempty"`  // name of the current file; untrusted text: escape it before showing
-	Waits   string           `json:"waits,omitempty"` // in the phase queued: reason for waiting; in the phase waiting: name of the device
+	Waits   string           `json:"waits,omitempty"` // in the phases queued and hashing: reason for waiting; in the phase waiting: name of the device
 
 	Yielding bool `json:"yielding,omitempty"` // true: a source has slowed down for other traffic on the line
 

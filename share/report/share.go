@@ -207,6 +207,9 @@ type Share struct {
 	Mtime int64 `json:"mtime,omitempty"`
 	// Watched: changes at Path are shared automatically while Run runs; see Library.Watching.
 	Watched bool `json:"watched,omitempty"`
+	// Unfinished lists the files that a program was still writing when they were added, and that have not come to rest since:
+	// their paths in the directory, or the name of the single file. The text is not escaped.
+	Unfinished []string `json:"unfinished,omitempty"`
 	// HeldBack names the closed network to which the share belongs, while this peer is not in it. Other peers then can't find
 	// or download it. Left out: it is served.
 	HeldBack Network `json:"held_back,omitempty"`

@@ -170,6 +170,9 @@ func (c *Console) PrintSaved(d *api.Done, stream bool) {
 	if d.Unconfirmed && showsNoNotes {
 		c.PrintOnStderr("warning: %s: %s", share.Escape(string(d.Name)), report.UnconfirmedText)
 	}
+	if d.Unfinished && showsNoNotes {
+		c.PrintOnStderr("warning: %s: %s", share.Escape(string(d.Name)), report.UnfinishedText)
+	}
 	c.printDifferences(d)
 }
 

@@ -130,14 +130,18 @@ const stallMax = 2 * time.Minute
 
 // simulate runs fn in virtual time.
 func simulate(t *testing.T, fn func(*testing.T)) {
+	year, month, day := time.Now().Date()
+	noon := time.Date(year, month, day+2, 12, 0, 0, 0, time.Local) // after the times of all real files
+	simulateFrom(t, noon, fn)
+}
+
+func simulateFrom(t *testing.T, start time.Time, fn func(*testing.T)) {
 	var hours atomic.Int64 // virtual ones since the last check
 	ended := make(chan struct{})
 	defer close(ended)
 	go watchForStall(t.Name(), &hours, ended)
-	year, month, day := time.Now().Date()
-	noon := time.Date(year, month, day+2, 12, 0, 0, 0, time.Local) // after the times of all real files
 	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(noon))
+		time.Sleep(time.Until(start))
 		ended := make(chan struct{})
 		defer close(ended)
 		go countHours(&hours, ended)

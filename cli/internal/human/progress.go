@@ -43,6 +43,9 @@ func progressFields(e *api.Progress) []string {
 	if e.Phase == share.PhaseQueued {
 		return []string{queuedText(e.Waits)}
 	}
+	if e.Phase == share.PhaseHashing && e.Waits != "" {
+		return []string{e.Waits}
+	}
 	phase := string(e.Phase)
 	if e.Phase == share.PhasePreparing {
 		phase = cmp.Or(e.Waits, phase)

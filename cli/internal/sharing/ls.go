@@ -204,6 +204,9 @@ func listShareRemarks(l control.Listed, devices human.Devices) (remarks []string
 	default:
 		remarks = append(remarks, "watched")
 	}
+	if len(l.Unfinished) > 0 {
+		remarks = append(remarks, "unfinished: "+share.Escape(strings.Join(l.Unfinished, ", ")))
+	}
 	if l.Lacking > 0 {
 		return append(remarks, "followed; lacks "+human.Plural(int(l.Lacking), "file")+": p2pshare follow")
 	}

@@ -54,7 +54,7 @@ type Options struct {
 func (ad *Adder) Add(ctx context.Context, path string, o Options) (report.Share, error) {
 	o.Lstat = nil
 	ad.ReadSpellings(path)
-	job := &addJob{adder: ad, path: path, options: o.readExclusionsFor(path)}
+	job := &addJob{adder: ad, path: path, options: o.readExclusionsFor(path), writers: new(writersDeadline)}
 	s, _, err := job.addPathForUser(ctx)
 	return s, err
 }
@@ -106,6 +106,7 @@ func (a *addJob) addPathForUser(ctx context.Context) (_ report.Share, unchangedK
 			names.Escape(string(s.Name)), names.Escape(s.Path), names.Escape(holder.Path))
 		a.stopWatching(holder)
 	}
+	a.scheduleFinishing(s)
 	a.warnAndLiftRestriction(ctx, s)
 	a.adder.restrictRealPlaces(s)
 	a.rememberOwnExclusion()
@@ -232,6 +233,8 @@ func (a *addJob) newRun(kind runKind) *addJob {
 		movedID:        a.movedID,
 		run:            kind,
 		reading:        a.reading,
+		writers:        a.writers,
+		finishing:      a.finishing,
 		warned:         a.warned,
 		progress:       report.NewMeter(a.options.Progress, report.PhaseHashing),
 	}
@@ -261,6 +264,10 @@ type addJob struct {
 	equalFiles sync.Map // content.ID → filesByInode; see listRecordsOfFile
 	// reading limits the files that concurrent jobs read, by their total size; nil: no limit.
 	reading *semaphore.Weighted
+
+	writers    *writersDeadline // nil: the job does not wait for a file that is being written
+	unfinished pathList         // the files that were still being written after that wait
+	finishing  finishingFiles
 
 	batch      []catalog.HashedFile // hashed files to record next
 	batchBytes int64                // approximate size of the outboards (hash trees) of these files
@@ -459,7 +466,7 @@ func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.Fil
 	}
 
 	updatesDir := a.updatedKey != 0 && a.isDir
-	isSameContent := s.ID == old.ID && s.Attrs == old.Attrs
+	isSameContent := s.ID == old.ID && s.Attrs == old.Attrs && slices.Equal(s.Unfinished, old.Unfinished)
 	hasNewRecords := a.hashedFiles.Load()+a.movedFiles.Load() != 0
 	if err == nil && updatesDir && isSameContent && !hasNewRecords {
 		// All changed files are unreadable at the moment, so keep the previous share.
@@ -527,6 +534,7 @@ func (a *addJob) hashContent(ctx context.Context, s *report.Share, info fs.FileI
 		a.progress.Expect(info.Size())
 		err = a.hashSingleFile(ctx, s, info)
 	}
+	s.Unfinished = a.listUnfinished()
 	return cmp.Or(a.refused, err)
 }
 

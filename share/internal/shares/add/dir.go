@@ -190,6 +190,9 @@ func (a *addJob) hashEntry(ctx context.Context, files *treeOpener, e disk.WalkEn
 
 	h, known, err := a.findAndVerifyRecord(ctx, path, now)
 	if !known && err == nil {
+		h, known, err = a.keepVersionUnlessFinishing(path)
+	}
+	if !known && err == nil {
 		h, known = a.keepVersionBeforeGrowth(ctx, path, now)
 	}
 	if known && err == nil {
@@ -346,7 +349,10 @@ func (a *addJob) writeListingEntry(ctx context.Context, s *report.Share, list, a
 		if errors.Is(r.err, catalog.ErrChanged) {
 			return r.err
 		}
-		if disk.IsGone(filepath.Join(a.path, filepath.FromSlash(j.entry.Local))) {
+
+		path := filepath.Join(a.path, filepath.FromSlash(j.entry.Local))
+		a.unfinished.remove(path)
+		if disk.IsGone(path) {
 			return nil
 		}
 

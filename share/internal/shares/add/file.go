@@ -173,6 +173,9 @@ const hashTries = 3
 func (a *addJob) hashWithRetries(ctx context.Context, path string, parallel bool, open func(flag int) (*os.File, error)) (catalog.HashedFile, error) {
 	for try := 1; ; try++ {
 		h, err := a.openAndHashFile(ctx, path, parallel, open)
+		for errors.Is(err, errChangedDuringWait) { // ends with writersWaitMax
+			h, err = a.openAndHashFile(ctx, path, parallel, open)
+		}
 		if err == nil && a.watch != nil && a.hashedFiles.Load() <= restlessPerScan {
 			a.adder.Files.KeepIfRestless(ctx, h)
 		}
@@ -224,6 +227,12 @@ func (a *addJob) hashOpenFile(ctx context.Context, path string, f *os.File, befo
 		a.grows.Store(true)
 		return catalog.HashedFile{}, errBeingWritten
 	}
+	if a.waitsForWriters() {
+		if err := a.awaitWriter(ctx, path, f, before, written); err != nil {
+			return catalog.HashedFile{}, err
+		}
+		written = written && disk.HasWriter(f)
+	}
 
 	id, outboard, err := disk.Hash(ctx, f, before.Size, parallel, func(n int) {
 		a.hashed.Add(int64(n))
@@ -255,8 +264,12 @@ func (a *addJob) hashOpenFile(ctx context.Context, path string, f *os.File, befo
 	}
 
 	// Without a recent change, a program only has the file open, such as a database.
-	isBeingWritten := growing || (written && changedWithin(before, growthRest))
-	if a.updatedKey == 0 && isBeingWritten {
+	switch {
+	case a.waitsForWriters():
+		if growing || (written && changedWithin(before, newFileRest)) {
+			a.unfinished.add(path)
+		}
+	case a.updatedKey == 0 && (growing || (written && changedWithin(before, growthRest))):
 		a.warnf("add.being_written", "%s is being written to; the version shared has %d bytes", names.Escape(path), before.Size)
 	}
 
@@ -296,8 +309,10 @@ func (a *addJob) isStillBeingWritten(ctx context.Context, path string, now disk.
 	return !grew
 }
 
-func changedWithin(f disk.Identity, last time.Duration) bool {
-	return time.Since(time.Unix(0, cmp.Or(f.Ctime, f.Mtime))) <= last
+func changedWithin(f disk.Identity, last time.Duration) bool { return timeSinceChange(f) <= last }
+
+func timeSinceChange(f disk.Identity) time.Duration {
+	return time.Since(time.Unix(0, cmp.Or(f.Ctime, f.Mtime)))
 }
 
 // samplesStillMatch reports whether r still begins with the data that was just hashed. It checks only samples.
@@ -325,6 +340,7 @@ const (
 )
 
 func (a *addJob) addToBatch(h catalog.HashedFile) error {
+	a.finishing.noteRecord(h)
 	if a.run == runCompare {
 		return nil // the existing records stay
 	}

@@ -46,10 +46,11 @@ func (ad *Adder) AddMany(ctx context.Context, paths []string, o Options) []Outco
 	o.WarnMessage = nil
 	ad.ReadSpellings(paths...)
 	all := make([]Outcome, len(paths))
+	writers := new(writersDeadline)
 	var rest []int
 	var err error
 	if !o.Watch && !o.Narrow {
-		rest, err = ad.addFilesInBatch(ctx, paths, o, all)
+		rest, err = ad.addFilesInBatch(ctx, paths, o, writers, all)
 	}
 	if o.Watch || o.Narrow || err != nil { // use Add for all paths; if addFilesInBatch has failed, Add finds out which path caused the error
 		rest = nil
@@ -57,20 +58,20 @@ func (ad *Adder) AddMany(ctx context.Context, paths []string, o Options) []Outco
 			rest = append(rest, i)
 		}
 	}
-	ad.addConcurrently(ctx, paths, o, all, rest)
+	ad.addConcurrently(ctx, paths, o, writers, all, rest)
 	return all
 }
 
 // addConcurrently adds the paths with the given indices as Add does, several at a time. Paths with the same base name
 // are added one after the other.
-func (ad *Adder) addConcurrently(ctx context.Context, paths []string, o Options, all []Outcome, which []int) {
+func (ad *Adder) addConcurrently(ctx context.Context, paths []string, o Options, writers *writersDeadline, all []Outcome, which []int) {
 	o.Progress = nil // progress would start again with each path
 	o.Lstat = nil    // the file may have changed since the caller called os.Lstat
 	reading := semaphore.NewWeighted(manyBytes)
 	add := func(i int) {
 		o := o.readExclusionsFor(paths[i])
 		o.WarnMessage = all[i].addWarning
-		a := &addJob{adder: ad, path: paths[i], options: o, reading: reading}
+		a := &addJob{adder: ad, path: paths[i], options: o, reading: reading, writers: writers}
 		all[i].Share, all[i].Key, all[i].Err = a.addPathForUser(ctx)
 	}
 	busy := map[string]bool{}
@@ -114,7 +115,7 @@ func (a *addJob) acquireReadSlot(ctx context.Context, size int64) (end func(), e
 
 // addFilesInBatch shares the single files whose path and name are new to the catalog, and those that are shared
 // already and have not changed. It returns the indices of the other paths.
-func (ad *Adder) addFilesInBatch(ctx context.Context, paths []string, o Options, all []Outcome) (unhandled []int, err error) {
+func (ad *Adder) addFilesInBatch(ctx context.Context, paths []string, o Options, writers *writersDeadline, all []Outcome) (unhandled []int, err error) {
 	known, err := ad.loadPathRecords(paths)
 	if err != nil {
 		return nil, err
@@ -140,7 +141,7 @@ func (ad *Adder) addFilesInBatch(ctx context.Context, paths []string, o Options,
 	})
 	forEachParallel(fresh, goroutines, func(i int) {
 		if ctx.Err() == nil {
-			works[i] = &addJob{adder: ad, path: paths[i], options: o, progress: meter}
+			works[i] = &addJob{adder: ad, path: paths[i], options: o, progress: meter, writers: writers}
 			files[i] = works[i].hashNewSmallFile(ctx)
 		}
 	})
@@ -225,7 +226,7 @@ func (a *addJob) isUnchanged(k *catalog.PathRecords) bool {
 	return a.adder.Publisher.IsCurrent(catalog.Record{Share: s, Key: k.Share.Key}, k.Share)
 }
 
-// hashNewSmallFile hashes the single file at a.path. It returns nil for a directory, a large file, or a file that
+// hashNewSmallFile hashes the single file at a.path. It returns nil for a directory, a large or unfinished file, or a file that
 // can't be shared. The caller then passes the path to Add, which also returns the error.
 func (a *addJob) hashNewSmallFile(ctx context.Context) *catalog.NewFile {
 	if a.checkRequest() != nil {
@@ -236,7 +237,7 @@ func (a *addJob) hashNewSmallFile(ctx context.Context) *catalog.NewFile {
 		return nil
 	}
 	a.progress.Expect(info.Size())
-	if err := a.hashSingleFile(ctx, &s, info); err != nil || len(a.batch) != 1 {
+	if err := a.hashSingleFile(ctx, &s, info); err != nil || len(a.batch) != 1 || len(a.listUnfinished()) > 0 {
 		return nil
 	}
 	return &catalog.NewFile{Record: catalog.Record{Share: s}, File: a.batch[0]}

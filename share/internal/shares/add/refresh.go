@@ -5,6 +5,7 @@
 // (add.go). The job hashes the files that its previous share does not have (hashAndPublish in add.go, dir.go, file.go), and records
 // what differs (changes.go). If a change is unlikely, it first only compares (again.go). restricted.go handles files
 // that are restricted to fewer people than their directory, and part.go makes versions of a directory without some entries.
+// unfinished.go and finish.go handle files that a program is still writing.
 package add
 
 import (
@@ -142,9 +143,12 @@ type Adder struct {
 	own       atomic.Pointer[ownFiles]
 	omitted   omittedIDs
 	recording turns
+
+	newUnfinished    pathList      // the shares that KeepFinishing does not know yet
+	hasNewUnfinished chan struct{} // capacity 1
 }
 
-func New(c Config) *Adder { return &Adder{Config: c} }
+func New(c Config) *Adder { return &Adder{Config: c, hasNewUnfinished: make(chan struct{}, 1)} }
 
 // AddOnce is like Add, but does not retry if a file changes in the meantime. It reports its progress to
 // meter.

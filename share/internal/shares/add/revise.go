@@ -198,6 +198,7 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 	r.Size = s.Size
 	r.LinkedSize = s.LinkedSize
 	r.Files = s.Files
+	r.Unfinished = a.listUnfinished()
 	r.Added = time.Now().UTC().Truncate(time.Second)
 	r.Watch = a.watch
 	r.WasOpen = false // the new files may come from a closed network

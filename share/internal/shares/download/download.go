@@ -305,6 +305,11 @@ func (d *Download) findAndDownload(ctx context.Context) (got Got, err error) {
 	if got.Unconfirmed {
 		d.Meter.Note("warning: %s", report.UnconfirmedText)
 	}
+
+	got.Unfinished = (err == nil || errors.Is(err, report.ErrPartial)) && OpenManifest(c).Unfinished
+	if got.Unfinished {
+		d.Meter.Note("warning: %s", report.UnfinishedText)
+	}
 	return got, err
 }
 

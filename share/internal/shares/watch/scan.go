@@ -141,7 +141,7 @@ func (w *Watcher) scanFiles(ctx context.Context, r *root, files []string) (done 
 	}
 	w.mu.Unlock()
 	if result.News {
-		w.broadcastChange(result.Change)
+		w.BroadcastChange(result.Change)
 	}
 	return true
 }
@@ -176,7 +176,7 @@ func (w *Watcher) finishScan(r *root, took time.Duration, result Result, allRepo
 	}
 	result.Err = err
 	if result.News || (err != nil && another) {
-		w.broadcastChange(result.Change)
+		w.BroadcastChange(result.Change)
 	}
 }
 

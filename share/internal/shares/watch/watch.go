@@ -179,8 +179,8 @@ func (w *Watcher) Changes(ctx context.Context) iter.Seq[report.Change] {
 	}
 }
 
-// broadcastChange sends a change to all callers of Changes. A slow caller misses the oldest changes.
-func (w *Watcher) broadcastChange(change report.Change) {
+// BroadcastChange sends a change to all callers of Changes. A slow caller misses the oldest changes.
+func (w *Watcher) BroadcastChange(change report.Change) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for c := range w.observers {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
@@ -18,6 +19,7 @@ import (
 // A program may write to a mapped file again without changing any of its times. The result of Add must be
 // right all the same.
 func TestAddSeesWritesThroughAMapping(t *testing.T) {
+	testset.Long(t, "Add waits ten seconds for the writer")
 	t.Parallel()
 	sharetest.NeedVisibleWriters(t)
 	l := librarytest.Open(t, share.Config{})
@@ -51,8 +53,9 @@ func TestAddSeesWritesThroughAMapping(t *testing.T) {
 	}
 }
 
-// The user learns that a file is still being copied when it is shared or sent.
+// The user learns that a file is still being copied when it is shared.
 func TestAddWarnsOfWriters(t *testing.T) {
+	testset.Long(t, "Add waits ten seconds for the writer")
 	t.Parallel()
 	sharetest.NeedVisibleWriters(t)
 	l := librarytest.Open(t, share.Config{})
@@ -66,8 +69,8 @@ func TestAddWarnsOfWriters(t *testing.T) {
 		t.Fatal(err)
 	}
 	var warnings []string
-	librarytest.Add(t, l, path, share.AddOptions{Warn: func(text string) { warnings = append(warnings, text) }})
-	if len(warnings) != 1 || !strings.Contains(warnings[0], "is being written to") {
-		t.Errorf("the warnings are %q", warnings)
+	s := librarytest.Add(t, l, path, share.AddOptions{Warn: func(text string) { warnings = append(warnings, text) }})
+	if len(warnings) != 1 || !strings.Contains(warnings[0], "is unfinished") || len(s.Unfinished) != 1 {
+		t.Errorf("the warnings are %q, and the unfinished files %q", warnings, s.Unfinished)
 	}
 }

@@ -65,6 +65,7 @@ func New(s report.Share, publisher peer.ID, previous int64, now time.Time) repor
 		Issued:     now.UTC().Truncate(time.Second),
 		Expires:    now.Add(Life).UTC().Truncate(time.Second),
 		Attrs:      s.Attrs,
+		Unfinished: len(s.Unfinished) > 0,
 		Private:    s.Private,
 		Executable: s.Executable,
 		Mtime:      s.Mtime,
