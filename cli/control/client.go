@@ -324,8 +324,8 @@ func (c *Client) Sync(ctx context.Context, req SyncRequest, on func(api.Event)) 
 }
 
 // StopSync stops syncing a folder on this device, and keeps its files.
-func (c *Client) StopSync(ctx context.Context, dir string) (*SyncedDir, error) {
-	return api.Call[*SyncedDir](ctx, c.Client, http.MethodDelete, pathSync, SyncRequest{Dir: dir})
+func (c *Client) StopSync(ctx context.Context, req SyncRequest) (*SyncedDir, error) {
+	return api.Call[*SyncedDir](ctx, c.Client, http.MethodDelete, pathSync, req)
 }
 
 // StatusWithGroups is like Status, and also has the problems of the groups.

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"path/filepath"
@@ -30,6 +31,9 @@ type SyncRequest struct {
 	// In any state, dismiss clears the list of lost files.
 	Answer string `json:"answer,omitempty"`
 	Remove string `json:"remove,omitempty"` // name or peer ID of a device to remove from the folder
+	// with remove, and for DELETE: true: continue even if some files may be only on the device that leaves; otherwise the request
+	// is refused, with their number in the value sole_files
+	Yes bool `json:"yes,omitempty"`
 
 	// true: a request that changes the patterns of a synced folder makes no code
 	NoCodeForPatterns bool `json:"no_code_for_patterns,omitempty"`
@@ -209,7 +213,30 @@ func (s *Server) setSyncPause(req SyncRequest) (_ api.Event, err error) {
 	return s.describeSynced(f), nil
 }
 
+// ValueSoleFiles is in the values of the refusal that SyncRequest.Yes overrides.
+const ValueSoleFiles = "sole_files"
+
+// checkNoSoleFiles refuses to let a device leave a folder with files that the others may lack. device is empty for this one.
+func (s *Server) checkNoSoleFiles(ctx context.Context, req SyncRequest, device string) error {
+	if req.Yes {
+		return nil
+	}
+	files, _ := s.cfg.Library.CountSoleFiles(ctx, req.Dir, device) // the request itself reports an unknown folder or device
+	if files == 0 {
+		return ctx.Err()
+	}
+
+	return fault.Errorf(fault.Refused, "%s may be only on %s, because other devices have only a part of the folder",
+		report.Count(int(files), "file"), share.Escape(cmp.Or(device, "this device"))).
+		WithKey("", share.Values{ValueSoleFiles: files}).
+		WithHint("first run p2pshare sync --fetch with the path of the folder on a device that stays, or add --yes, or the field yes in the API")
+}
+
 func (s *Server) removeSyncedDevice(ctx context.Context, req SyncRequest) (api.Event, error) {
+	if err := s.checkNoSoleFiles(ctx, req, req.Remove); err != nil {
+		return nil, err
+	}
+
 	device, err := s.cfg.Library.RemoveFromSync(ctx, req.Dir, req.Remove)
 	if e := fault.Of(err); e != nil && (e.Kind == fault.KindNotFound || e.Kind == fault.KindNoSuchPeer) {
 		return nil, e.WithHint("p2pshare sync lists the devices of each folder").OfKind("no_such_device")
@@ -231,6 +258,10 @@ func (s *Server) stopSyncing(r *http.Request, req SyncRequest) (api.Event, error
 	if err := (SyncRequest{Dir: req.Dir}).checkFields(); err != nil {
 		return nil, err
 	}
+	if err := s.checkNoSoleFiles(r.Context(), req, ""); err != nil {
+		return nil, err
+	}
+
 	f, err := s.cfg.Library.StopSync(r.Context(), req.Dir)
 	if err != nil {
 		return nil, err

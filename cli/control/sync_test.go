@@ -83,9 +83,9 @@ func (l *live) syncing(t *testing.T) {
 	if d := must(l.client.Sync(ctx, SyncRequest{Dir: joined.Dir, Remove: bob.String()}, none))(t); d.Removed.Peer != bob || len(d.Devices) != 0 {
 		t.Errorf("after the removal the folder is %+v", d)
 	}
-	must(l.client.StopSync(ctx, joined.Dir))(t)
-	must(l.his.StopSync(ctx, notes))(t)
-	if _, err := l.his.StopSync(ctx, notes); fault.Of(err).Kind != "not_synced" {
+	must(l.client.StopSync(ctx, SyncRequest{Dir: joined.Dir}))(t)
+	must(l.his.StopSync(ctx, SyncRequest{Dir: notes}))(t)
+	if _, err := l.his.StopSync(ctx, SyncRequest{Dir: notes}); fault.Of(err).Kind != "not_synced" {
 		t.Errorf("a second stop: %v", err)
 	}
 }
@@ -105,6 +105,9 @@ func (l *live) changeSyncedFiles(t *testing.T, dir string) {
 	err := client.Fetch(ctx, syncfiles.PathSole+at+"&device="+l.bob.node.ID().String(), &sole)
 	if e := listed(t, "entries", api.List[share.SyncEntry](ctx, client, syncfiles.PathEntries+at))[0]; e.Chosen != "none" || sole.Files != 1 {
 		t.Errorf("the freed file is %+v, and bob alone has %d files (%v)", e, sole.Files, err)
+	}
+	if _, err := l.client.Sync(ctx, SyncRequest{Dir: dir, Remove: l.bob.node.ID().String()}, func(api.Event) {}); err == nil || fault.Of(err).Code != fault.Refused {
+		t.Errorf("the removal of the device with the only copy: %v, want a refusal", err)
 	}
 	if o := must(post(syncfiles.PathFetch, syncfiles.FetchRequest{Path: dir}))(t); o.Files != 1 {
 		t.Errorf("fetch: %+v", o)

@@ -1,16 +1,14 @@
 package syncing
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"net/url"
 	"path"
 	"path/filepath"
 	"strings"
 	"time"
 
+	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/syncfiles"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
@@ -119,23 +117,26 @@ func warnOfUnknownChoices(ctx context.Context, con *console.Console, use *connec
 	}
 }
 
-// confirmLeaving asks before a device leaves a folder with files that the others may lack. device is empty for this one.
-func confirmLeaving(ctx context.Context, con *console.Console, use *connect.Session, dir, device string, yes bool) error {
-	var sole syncfiles.SoleFiles
-	if yes {
-		return nil
+// leaveOrAsk sends a request by which a device leaves a folder. If the others may lack some of its files, the user has to agree,
+// by an answer or by --yes.
+func leaveOrAsk(ctx context.Context, con *console.Console, req control.SyncRequest, yes bool,
+	send func(context.Context, control.SyncRequest) (*control.SyncedDir, error)) (*control.SyncedDir, error) {
+	d, err := send(ctx, req)
+	e := fault.Of(err)
+	if e == nil || e.Values[control.ValueSoleFiles] == nil {
+		return d, err
 	}
-	err := use.Fetch(ctx, syncfiles.PathSole+"?"+url.Values{"path": {dir}, "device": {device}}.Encode(), &sole)
-	if errors.Is(err, fault.ErrGone) {
-		return err
+
+	if !yes && !con.IsInteractive() {
+		return nil, err
 	}
-	if sole.Files == 0 { // the request itself reports an error
-		return nil
+	if !yes {
+		const remedy = "To keep them in the folder, first run p2pshare sync --fetch with the path of the folder on a device that stays."
+		if err := askToContinue(ctx, con, e.Message+".\n"+remedy+" Continue without them?"); err != nil {
+			return nil, err
+		}
 	}
-	warning := fmt.Sprintf("%s may be only on %s, because other devices have only a part of the folder", human.Plural(int(sole.Files), "file"), share.Escape(cmp.Or(device, "this device")))
-	const remedy = "first run p2pshare sync --fetch with the path of the folder on a device that stays"
-	if !con.IsInteractive() {
-		return fault.Errorf(fault.Refused, "%s", warning).WithHint("%s, or add --yes", remedy)
-	}
-	return askToContinue(ctx, con, warning+".\nTo keep them in the folder, "+remedy+". Continue without them?")
+
+	req.Yes = true
+	return send(ctx, req)
 }

@@ -135,10 +135,7 @@ func runSync(con *console.Console, cmd *cobra.Command, args []string, f syncFlag
 }
 
 func stopSyncing(ctx context.Context, con *console.Console, use *connect.Session, dir string, yes bool) error {
-	if err := confirmLeaving(ctx, con, use, dir, "", yes); err != nil {
-		return err
-	}
-	d, err := use.StopSync(ctx, dir)
+	d, err := leaveOrAsk(ctx, con, control.SyncRequest{Dir: dir}, yes, use.StopSync)
 	if err == nil {
 		con.PrintResult(d, "stopped   %s; its files stay where they are", con.TildePath(d.Dir))
 		if d.Elsewhere > 0 {
@@ -149,10 +146,9 @@ func stopSyncing(ctx context.Context, con *console.Console, use *connect.Session
 }
 
 func removeDevice(ctx context.Context, con *console.Console, use *connect.Session, req control.SyncRequest, yes bool) error {
-	if err := confirmLeaving(ctx, con, use, req.Dir, req.Remove, yes); err != nil {
-		return err
-	}
-	d, err := use.Sync(ctx, req, func(api.Event) {})
+	d, err := leaveOrAsk(ctx, con, req, yes, func(ctx context.Context, req control.SyncRequest) (*control.SyncedDir, error) {
+		return use.Sync(ctx, req, func(api.Event) {})
+	})
 	if err != nil {
 		return err
 	}
