@@ -166,7 +166,9 @@ func (pn *Pinner) ListLeftOut(yield func(group, path string) bool) { pn.pins.Lis
 type UnpinOrder struct {
 	What string // the user's text, for messages
 	Now  bool   // delete the replicas now, instead of after a day
-	Ask  bool   // as in PinOrder
+	Ask  bool   // the caller can ask its user, so the version of a former member is refused as well
+	// Force unpins the version of another device. Otherwise that is refused while the device is a member.
+	Force bool
 }
 
 // UnpinName removes a name from the group.

@@ -93,7 +93,7 @@ type Error struct {
 	Reason     string            `json:"reason"`               // kind of error
 	Message    string            `json:"message"`              // explanation for users; one line without control characters
 	Hint       string            `json:"hint,omitempty"`       // what the user can do; may have several lines
-	Candidates []share.Candidate `json:"candidates,omitempty"` // for an ambiguous name, and for one whose group or contact can't be asked: the files and directories to choose from
+	Candidates []share.Candidate `json:"candidates,omitempty"` // for an ambiguous name, for one whose group or contact can't be asked, and for a stranger's file that was not pinned: the files and directories to choose from
 	Partial    bool              `json:"partial,omitempty"`    // true: there may be more candidates, because not all publishers of the name could be asked
 	// for a name that was not found: similar names on the local network; untrusted text: escape it before
 	// showing

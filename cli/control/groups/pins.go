@@ -17,7 +17,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
-// PinRequest is the body of POST /pins and DELETE /pins. DELETE uses only Group, What, Literal, Now and Ask.
+// PinRequest is the body of POST /pins and DELETE /pins. DELETE uses only Group, What, Literal, Now, Force and Ask.
 type PinRequest struct {
 	Group    string    `json:"group,omitempty"`    // local name or ID of the group; may be left out if there is only one
 	What     string    `json:"what"`               // name, ID or link of the content; to pin it, also an absolute path on this machine
@@ -40,6 +40,7 @@ type PinRequest struct {
 	Sealed *SealRequest `json:"sealed,omitempty"`
 
 	Now   bool `json:"now,omitempty"`   // for DELETE: delete the replicas now, instead of after a day; for an admin, also those of earlier versions
+	Force bool `json:"force,omitempty"` // for DELETE: also unpin the version of another member, which otherwise fails with the kind pin_other_device
 	Brief bool `json:"brief,omitempty"` // without Wait: leave the replicas and their holders out of the answer, which is then faster
 
 	// true: the client can ask its user, so a request that would replace or unpin another device's version fails with the
@@ -125,7 +126,8 @@ type (
 
 // The kinds of the errors that a client can turn into a question.
 const (
-	// KindOtherDevice has the values device, with the name for users, and peer. To agree, repeat the request without Ask.
+	// KindOtherDevice has the values device, with the name for users, and peer. To agree, repeat a POST without Ask, and a
+	// DELETE with Force.
 	KindOtherDevice = "pin_other_device"
 	// KindOtherPath is for a name that this device has pinned from another path. To agree, repeat the request without Ask.
 	KindOtherPath = "pin_other_path"

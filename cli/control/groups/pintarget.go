@@ -155,7 +155,20 @@ func (s *Server) resolvePinTarget(ctx context.Context, req PinRequest) (toPin, e
 	if !namesPublisher || m.Doubt != "" {
 		o.unverified = found[0].Unverified()
 	}
+	if o.unverified != "" && what.Prefix == "" {
+		return toPin{}, explainStrangersFile(req.What, found[0])
+	}
 	return o, nil
+}
+
+// explainStrangersFile refuses a text that may be a missing path, and that only strangers use as a name. The error has the one
+// candidate, so that a client can ask its user.
+func explainStrangersFile(typed string, c share.Candidate) error {
+	named := share.What{Publisher: c.Publishers[0], Name: c.Name}
+	e := fault.Errorf(fault.Refused, `there is no file or folder "%s" here, and only a stranger shares that name`, share.Escape(typed)).
+		WithHint("check its path; to pin the stranger's file, name it as %s", fault.QuoteForShell(named.String()))
+	e.Candidates = []share.Candidate{c}
+	return e
 }
 
 func (s *Server) findOwnPinTarget(what string) (o toPin, found bool, _ error) {

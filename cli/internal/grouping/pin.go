@@ -34,10 +34,10 @@ func PinCommand(con *console.Console) *cobra.Command {
 copies. They download it with p2pshare get @GROUP/NAME.
 
 WHAT is, in this order: a path that exists, a share that you have added, a name
-or ID from p2pshare pins, a download, or a name to search for. A file on this
-device is pinned as it is now, with its mode and time. Only the group finds it
-by its name, unless you also share it. The members that keep a copy download it
-from here and from each other.
+or ID from p2pshare pins, a download, or a name to search for. For a stranger's
+file, type DEVICE-ID/NAME. A file on this device is pinned as it is now, with its
+mode and time. Only the group finds it by its name, unless you also share it. The
+members that keep a copy download it from here and from each other.
 
 To keep something longer or in more copies, pin it again. A shorter time or fewer
 copies need --replace.

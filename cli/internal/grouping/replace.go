@@ -47,6 +47,11 @@ func pinOrAsk(ctx context.Context, con *console.Console, use pinClient, req grou
 		case e.Kind == groups.KindEmpty && !req.AllowEmpty:
 			question = "Pin the empty folder as the new version?"
 			req.AllowEmpty = true
+		case e.Code == fault.Refused && len(e.Candidates) == 1:
+			offer := e.Candidates[0]
+			question = fmt.Sprintf("Pin it from %s (%s)?", con.Devices().PeerWithID(offer.Publishers[0], ""), human.DescribeOffer(offer))
+			req.What = share.What{Publisher: offer.Publishers[0], Name: offer.Name}.String()
+			req.Literal = false
 		default:
 			return done, err
 		}

@@ -28,8 +28,9 @@ one before becomes current. Only an admin can delete an earlier one.
 
 With several arguments, nothing is removed unless all of them exist.
 
-In a terminal, the command asks before it removes another device's name. It prints which
-other members have pinned the same file, because they may rely on these copies.`,
+In a terminal, the command asks before it removes another device's name. A script needs
+--force for that, unless the device is no member any more. The command prints which other
+members have pinned the same file, because they may rely on these copies.`,
 		Args: console.ExpectArgs("a WHAT", 1, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
@@ -44,6 +45,7 @@ other members have pinned the same file, because they may rely on these copies.`
 	}
 	cmd.Flags().BoolVar(&req.Literal, "literal", false, "WHAT is a name, even if it looks like a link, ID or code")
 	cmd.Flags().BoolVar(&req.Now, "now", false, "delete the copies now, instead of after a day")
+	cmd.Flags().BoolVar(&req.Force, "force", false, "also unpin another member's name, without asking")
 	addGroupFlag(cmd, &req.Group)
 	return cmd
 }
@@ -75,13 +77,13 @@ func unpinOrAsk(ctx context.Context, con *console.Console, use *connect.Session,
 	req.Ask = con.IsInteractive()
 	done, err := use.Unpin(ctx, req)
 	e := fault.Of(err)
-	if e == nil || e.Kind != groups.KindOtherDevice {
+	if e == nil || e.Kind != groups.KindOtherDevice || !req.Ask {
 		return done, err
 	}
 	if !askAfterRefusal(ctx, con, e, "Unpin it, although the group may have its last copies?") {
 		return nil, errNothingChanged
 	}
-	req.Ask = false
+	req.Force = true
 	return use.Unpin(ctx, req)
 }
 

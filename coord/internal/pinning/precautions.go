@@ -76,6 +76,9 @@ type Removal struct {
 	IsKept  bool // the name is that of a device's last version
 	IsAdmin bool
 	MayAsk  bool
+
+	IsOfMember bool // a device that is still a member relies on the version
+	IsForced   bool // the user agrees that another device may lose it
 }
 
 // JudgeRemoval decides whether a name may be unpinned.
@@ -85,7 +88,9 @@ func JudgeRemoval(r Removal) Objection {
 		return NoObjection
 	case r.IsKept && !r.IsAdmin:
 		return NeedsAdmin
-	case r.MayAsk:
+	case r.IsForced:
+		return NoObjection
+	case r.MayAsk || r.IsOfMember:
 		return OtherDevice
 	}
 	return NoObjection

@@ -86,6 +86,10 @@ func TestJudgeRemoval(t *testing.T) {
 		{IsKept: true, MayAsk: true}:  NeedsAdmin,
 		{IsKept: true, IsAdmin: true}: NoObjection,
 		{IsKept: true, IsAdmin: true, MayAsk: true}: OtherDevice,
+		{IsOfMember: true}:                          OtherDevice,
+		{IsOfMember: true, IsAdmin: true}:           OtherDevice,
+		{IsOfMember: true, IsForced: true}:          NoObjection,
+		{IsKept: true, IsForced: true}:              NeedsAdmin,
 	} {
 		if got := JudgeRemoval(r); got != want {
 			t.Errorf("JudgeRemoval(%+v) = %q, want %q", r, got, want)

@@ -212,7 +212,7 @@ func (r *replacer) explainEmpty() error {
 }
 
 // explainOtherDevice returns the error that makes a client ask. owner is empty if it is unknown.
-func (pn *Pinner) explainOtherDevice(name string, owner report.Peer) error {
+func (pn *Pinner) explainOtherDevice(name string, owner report.Peer) *Error {
 	return Errorf(share.ErrRefused, "%q belongs to %s", share.Escape(name), pn.describeOwner(owner)).
 		OfKind(kindOtherDevice).WithKey("", pn.ownerValues(owner))
 }

@@ -1,6 +1,7 @@
 package pinning
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -16,9 +17,10 @@ import (
 
 // UnpinOrder has the fields of UnpinOrder in package coord, which documents them.
 type UnpinOrder struct {
-	What string
-	Now  bool
-	Ask  bool
+	What  string
+	Now   bool
+	Ask   bool
+	Force bool
 }
 
 // UnpinContent removes all names of a content.
@@ -69,35 +71,43 @@ func (pn *Pinner) UnpinName(ctx context.Context, cl Client, name share.Name, exp
 	return done, pn.completeUnpin(ctx, cl, id, []string{string(name)}, order.Now, done)
 }
 
-// checkMayUnpin returns an error if the name belongs to another device, and the user must be asked or has no right to it.
+const forceHint = "the group may have that device's last copies; to unpin it anyway, add --force, or the field force in the API"
+
+// checkMayUnpin returns an error if the name belongs to another device, and the user must agree or has no right to it.
 func (pn *Pinner) checkMayUnpin(ctx context.Context, cl Client, name string, order UnpinOrder) error {
 	second, _ := ParseSecondName(name)
-	if !order.Ask && !second.IsKept() {
+	if order.Force && !second.IsKept() {
 		return nil
 	}
 	b, err := cl.Resolve(ctx, name, wire.ReadFresh)
 	if err != nil {
 		return err
 	}
-	members, _ := cl.Members(ctx, wire.ReadStale) // after an error, this peer is no admin
-	r := Removal{IsKept: second.IsKept(), IsAdmin: pn.isAdminAmong(members), MayAsk: order.Ask}
-	owner := b.By
-	_, r.IsOwn = pn.listOtherPinners(ctx, cl, b)
+	members, err := cl.Members(ctx, wire.ReadStale)
+	if err != nil {
+		return err
+	}
+
+	others, isOwn := pn.listOtherPinners(ctx, cl, b)
+	owner := cmp.Or(findMember(members, others), b.By)
 	if second.IsKept() {
 		owner = findKeeper(members, second)
 	}
+
+	r := Removal{IsOwn: isOwn, IsKept: second.IsKept(), IsAdmin: pn.isAdminAmong(members), MayAsk: order.Ask,
+		IsOfMember: hasMember(members, owner), IsForced: order.Force}
 	switch JudgeRemoval(r) {
 	case NeedsAdmin:
 		return Errorf(share.ErrRefused, "%q is the last version of %s", share.Escape(name), pn.describeOwner(owner)).
 			WithHint("only that device or an admin can unpin it").OfKind(kindDenied)
 	case OtherDevice:
-		return pn.explainOtherDevice(order.What, owner)
+		return pn.explainOtherDevice(order.What, owner).WithHint(forceHint)
 	}
 	return nil
 }
 
-// checkOthersLosses returns the other devices that lose a version when these names of a content are unpinned. If the user can be
-// asked, an earlier version of another device is an error.
+// checkOthersLosses returns the other devices that lose a version when these names of a content are unpinned. An earlier version
+// of another device is an error if the user must agree.
 func (pn *Pinner) checkOthersLosses(ctx context.Context, cl Client, names []string, id content.ID, order UnpinOrder) (sharereport.Sentence, error) {
 	if others := pn.mentionOtherPinners(ctx, cl, names, id); len(others) > 0 {
 		return others, nil
@@ -107,16 +117,36 @@ func (pn *Pinner) checkOthersLosses(ctx context.Context, cl Client, names []stri
 		if IsSecondName(name) { // its earlier contents are versions of the main name
 			continue
 		}
-		switch owner := pn.findOwnerOfEarlier(ctx, cl, name); {
-		case owner == "":
-		case order.Ask:
-			return nil, Errorf(share.ErrRefused, "earlier versions of %q belong to %s", share.Escape(order.What), pn.describeOwner(owner)).
-				OfKind(kindOtherDevice).WithKey("", pn.ownerValues(owner))
-		default:
-			return pn.peerDisplayName(owner), nil
+		owner := pn.findOwnerOfEarlier(ctx, cl, name)
+		if owner == "" {
+			continue
 		}
+
+		members, err := cl.Members(ctx, wire.ReadStale)
+		if err != nil {
+			return nil, err
+		}
+		if JudgeRemoval(Removal{MayAsk: order.Ask, IsOfMember: hasMember(members, owner), IsForced: order.Force}) == OtherDevice {
+			return nil, Errorf(share.ErrRefused, "earlier versions of %q belong to %s", share.Escape(order.What), pn.describeOwner(owner)).
+				OfKind(kindOtherDevice).WithKey("", pn.ownerValues(owner)).WithHint(forceHint)
+		}
+		return pn.peerDisplayName(owner), nil
 	}
 	return nil, nil
+}
+
+func hasMember(members []report.Member, device report.Peer) bool {
+	return slices.ContainsFunc(members, func(m report.Member) bool { return m.Peer == device })
+}
+
+// findMember returns the first of the devices that is a member, or "".
+func findMember(members []report.Member, devices []report.Peer) report.Peer {
+	for _, device := range devices {
+		if hasMember(members, device) {
+			return device
+		}
+	}
+	return ""
 }
 
 // findKeeper returns the member for which a version is kept, or "".
