@@ -78,7 +78,8 @@ func TestUnpinNamesTheOwnerOfEarlierVersions(t *testing.T) {
 		bob := d.addLaptop("bob", "")
 		d.writeDocument(filepath.Join(bob.dir, "diary"), documentSize)
 		d.expect(bob, exitDone, "pin diary --replace"+d.flags)
-		d.expect(bob, exitDone, "unpin diary", "also pinned by .*"+d.ann.id)
+		d.expect(bob, exitRefused, "unpin diary", "earlier versions .* belong to "+d.ann.id, "add --force")
+		d.expect(bob, exitDone, "unpin diary --force", "also pinned by .*"+d.ann.id)
 	})
 }
 

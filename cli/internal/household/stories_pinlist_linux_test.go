@@ -110,7 +110,8 @@ func TestListIsReadAndReportedLikeSinglePins(t *testing.T) {
 		for _, list := range []string{"\ufeffa\r\n", "\xff\xfea\x00\r\x00\n\x00", "\xfe\xff\x00a"} {
 			w.expectOfList(ann, exitDone, "pin - --wait", list, "^pinned  a  ", "2 of 2 are verified", "1 pinned$")
 		}
-		w.expectOfList(ann, exitDone, "pin -", "notes.txt\n", "unverified name", "keep your file")
+		w.expectOfList(ann, exitRefused, "pin -", "notes.txt\n", "only a stranger")
+		w.expectOfList(ann, exitDone, "pin -", bob.id+"/notes.txt\n", "keep your file")
 	})
 }
 

@@ -190,7 +190,7 @@ func TestOnlyAnAdminDeletesEarlierVersions(t *testing.T) {
 		w.expect(admin, exitDone, "verify", plan[1])
 
 		notes := pinVersions("notes")
-		w.expect(admin, exitDone, "unpin notes --now")
+		w.expect(admin, exitDone, "unpin notes --now --force")
 		for _, id := range notes {
 			awaitDeletion(id)
 		}
