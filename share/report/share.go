@@ -44,6 +44,8 @@ func (c Scope) WhoNamed(name func(peer.ID) string) string {
 	}
 	if c.ByID && c.To == "" {
 		audience = append(audience, "devices that know its ID")
+	} else if c.ByLink && c.To == "" {
+		audience = append(audience, "devices that have its link")
 	} else if c.Unlisted && c.To == "" {
 		audience = append(audience, "devices that know its exact name or ID")
 	}
@@ -65,6 +67,7 @@ func Both(a, b *Scope) *Scope {
 	}
 	both.LANOnly, both.Unlisted = a.LANOnly || b.LANOnly, a.Unlisted || b.Unlisted
 	both.ByID = a.ByID || b.ByID
+	both.ByLink = a.ByLink || b.ByLink
 	both.Bounds = a.Bounds.Within(b.Bounds)
 	return &both
 }
@@ -72,9 +75,12 @@ func Both(a, b *Scope) *Scope {
 // Wider reports whether c gives any peer more access than the scope old does.
 func (c Scope) Wider(old Scope) bool {
 	includesMore := old.To != "" && (c.To == "" || slices.ContainsFunc(c.People(), func(p peer.ID) bool { return !old.Includes(p) }))
-	isEasierToFind := c.To == "" && ((old.Unlisted && !c.Unlisted) || (old.ByID && !c.ByID))
+	isEasierToFind := c.To == "" && ((old.Unlisted && !c.Unlisted) || (old.ByID && !c.ByID) || (old.HidesName() && !c.HidesName()))
 	return includesMore || isEasierToFind || (old.LANOnly && !c.LANOnly)
 }
+
+// HidesName reports whether the name alone finds nothing. People who were chosen one by one need no link.
+func (c Scope) HidesName() bool { return c.ByID || (c.ByLink && c.To == "") }
 
 // Allows reports whether the peer p may download the share over a connection of the kind via.
 func (c Scope) Allows(p peer.ID, via node.Via) bool {
@@ -154,6 +160,8 @@ type Scope struct {
 	// true: the share is unlisted, and its name finds nothing either. This is the scope of pinned content, whose name only
 	// its group knows. A request to share something can't set it.
 	ByID bool `json:"by_id,omitempty"`
+	// true: the name alone does not open the share, so peers need its link or its ID. Set it together with unlisted.
+	ByLink bool `json:"by_link,omitempty"`
 
 	// Bounds are set only in the scope that a source reports for a download. A share has Share.Area and Share.Term instead.
 	Bounds Bounds `json:"-"`

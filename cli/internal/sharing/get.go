@@ -504,6 +504,8 @@ func describePassingOn(s *config.Settings, req jobs.GetRequest, d *api.Done) str
 	}
 	if d.Shared.ByID {
 		who += " that know its ID"
+	} else if d.Shared.ByLink {
+		who += " that have its link"
 	} else if d.Shared.Unlisted || !req.PassOn {
 		who += " that know its name or ID"
 	}

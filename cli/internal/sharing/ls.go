@@ -253,6 +253,8 @@ func scopeText(l control.Listed, devices human.Devices) string {
 	}
 	if l.Scope.ByID {
 		limits = append(limits, "only by ID")
+	} else if l.Scope.HidesName() {
+		limits = append(limits, "only by link")
 	} else if l.Scope.Unlisted {
 		limits = append(limits, "unlisted")
 	}

@@ -55,6 +55,7 @@ func (fo *Follower) newRecord(ctx context.Context, w names.What, dir string, pee
 	isLink := !w.ID.IsZero() && len(w.Peers) > 0
 	if isLink { // it names the peer that made it
 		f.Publisher = w.Peers[0].ID
+		f.Link = w.ID
 	}
 	if w.Petname != "" {
 		f.Publisher, err = fo.Book.ParsePublisher(string(w.Petname))

@@ -32,7 +32,7 @@ func (fo *Follower) CheckNews(ctx context.Context, f catalog.Followed) (news, he
 		found, err := fo.Resolver.FindIndexed(ctx, requestFor(f))
 		return err == nil && len(found) == 1 && found[0].ID != f.Tried, err == nil
 	}
-	m, err := fo.Resolver.Newest(ctx, f.Publisher, f.Name)
+	m, err := fo.askNewest(ctx, f)
 	if errors.Is(err, report.ErrNotFound) {
 		return !f.Withdrawn, false
 	}
@@ -61,7 +61,7 @@ func requestFor(f catalog.Followed) names.What {
 func (fo *Follower) confirmVersionWithPublisher(ctx context.Context, f *catalog.Followed) {
 	var err error
 	if f.Group == "" {
-		_, err = fo.Resolver.Newest(ctx, f.Publisher, f.Name)
+		_, err = fo.askNewest(ctx, *f)
 	}
 	f.Withdrawn = errors.Is(err, report.ErrNotFound)
 	if err == nil {
@@ -78,8 +78,7 @@ func (fo *Follower) UpdateDir(ctx context.Context, f *catalog.Followed, ran time
 
 // updateOrGiveWay is like UpdateDir. Unless slow is nil, it may leave large files to it, and then returns errUnfinished.
 func (fo *Follower) updateOrGiveWay(ctx context.Context, f *catalog.Followed, ran time.Duration, progress func(report.Progress), slow *slowDownloads) (got download.Got, err error) {
-	what := requestFor(*f)
-	found, err := fo.Resolver.Find(ctx, what, resolve.FindOptions{AcceptChange: true, Peers: f.Peers})
+	found, err := fo.findVersion(ctx, *f)
 	if err != nil {
 		f.Withdrawn = errors.Is(err, report.ErrNotFound)
 		return got, err

@@ -78,7 +78,7 @@ func (pb *Publisher) keysWithoutDirFiles(r catalog.Record) (k Keys, err error) {
 
 // firstKeys returns Keys.First. The key of the content ID comes last.
 func firstKeys(r catalog.Record) []multihash.Multihash {
-	if r.Scope.ByID {
+	if r.Scope.HidesName() {
 		return []multihash.Multihash{r.ID.Multihash()}
 	}
 	return []multihash.Multihash{r.Name.Key(), r.ID.Multihash()}

@@ -157,7 +157,7 @@ func (pb *Publisher) mustAnnounceWordOrName(digest [32]byte) (bool, error) {
 		return needed, err
 	}
 
-	_, isNeeded, err := pb.Catalog.FindByName(digest, func(r catalog.Record) bool { return !r.Scope.ByID && pb.isSwept(r) })
+	_, isNeeded, err := pb.Catalog.FindByName(digest, func(r catalog.Record) bool { return !r.Scope.HidesName() && pb.isSwept(r) })
 	return isNeeded, err
 }
 

@@ -80,6 +80,21 @@ func (r *Resolver) HasLostName(ctx context.Context, link names.What) bool {
 	return len(linked) > 0 && !slices.ContainsFunc(linked, hasName)
 }
 
+// ShowLink shows a publisher, over an open connection, that this peer has the link with this ID. It reports whether the publisher
+// has answered.
+func (r *Resolver) ShowLink(ctx context.Context, publisher peer.ID, linked content.ID) bool {
+	if !r.Node.Connected(publisher) {
+		return false
+	}
+	ctx, cancel := patience.WithTimeout(ctx, manifest.AskMax)
+	defer cancel()
+
+	request := wire.MetaRequest{Op: wire.OpID, ID: linked.String()}
+	ignore := func(report.Manifest, node.Envelope, manifest.Provenance) error { return nil }
+	_, err := manifest.AskConnected(ctx, r.Node, peer.AddrInfo{ID: publisher}, request, ignore)
+	return err == nil
+}
+
 func describeNewerVersion(m report.Manifest) string {
 	return fmt.Sprintf(`"%s" has changed since its link was made: this is the newest version, of %s`,
 		names.Escape(string(m.Name)), m.Issued.Local().Format("2006-01-02 15:04"))

@@ -126,6 +126,9 @@ func (a *addJob) checkRequest() error {
 	if a.options.Scope.ByID && a.owner.Kind != report.OwnerPin {
 		return report.Explainf(report.ErrRefused, "only pinned content is shared by its ID alone")
 	}
+	if a.options.Scope.ByLink && !a.options.Scope.Unlisted {
+		return report.Explainf(report.ErrRefused, "a share for people with its link must also be unlisted")
+	}
 
 	people := a.options.Scope.People()
 	if len(people) > report.SharePeopleMax {

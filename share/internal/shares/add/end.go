@@ -21,6 +21,11 @@ func (ad *Adder) End(r catalog.Record, why report.State) (done bool, err error) 
 		if err := errors.Join(ad.Access.KeepRestriction(recorded), exclusion.RememberEnd(ad.Catalog, recorded)); err != nil {
 			return err // keep the share: its restriction was not stored, so a watched directory could publish its files to everybody
 		}
+		if r.Own && r.Owner.IsZero() {
+			if err := ad.Catalog.ForgetLinkHolders(r.Path); err != nil {
+				return err
+			}
+		}
 		return ad.Remove(r.Key)
 	})
 	if !done {

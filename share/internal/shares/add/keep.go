@@ -59,6 +59,7 @@ func KeepRestrictions(old Earlier, o Options, mayReplacePeople bool) (_ Options,
 func narrowScope(asked, old report.Scope) report.Scope {
 	asked.LANOnly = old.LANOnly || asked.LANOnly
 	asked.Unlisted = old.Unlisted || asked.Unlisted
+	asked.ByLink = old.ByLink || asked.ByLink
 	common := slices.DeleteFunc(asked.People(), func(p peer.ID) bool { return !old.Includes(p) })
 	asked.To = old.To
 	asked.Also = old.Also

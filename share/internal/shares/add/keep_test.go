@@ -14,7 +14,7 @@ func TestKeepRestrictions(t *testing.T) {
 	bob, _ := peer.Decode("12D3KooWFjzS6epMbrroYwsvcZKy4DqbKzmmDqBogU8h4D35tQuW")
 	ann, cat := peer.ID("ann"), peer.ID("cat")
 	only := func(people ...peer.ID) report.Scope { return report.Scope{}.LimitTo(people...) }
-	hidden := report.Scope{LANOnly: true, Unlisted: true}
+	hidden := report.Scope{LANOnly: true, Unlisted: true, ByLink: true}
 	noon, night := time.Unix(12*3600, 0), time.Unix(23*3600, 0)
 	type options = Options
 	for _, x := range []struct {

@@ -73,6 +73,7 @@ func (s *Server) AnswerMeta(ctx context.Context, w io.Writer, line []byte, from 
 		return s.answerSearch(ctx, w, q, from)
 	case q.Op == wire.OpID || q.Op == wire.OpNewest:
 		from = from.ByID()
+		s.rememberLinkHolder(q, from)
 	}
 	return s.answerWithManifests(ctx, w, q, from)
 }
@@ -91,6 +92,7 @@ func (s *Server) answerWithManifests(ctx context.Context, w io.Writer, q wire.Me
 		if written == wire.MetaManifestsMax {
 			break
 		}
+		from := s.recallLinkHolder(r, from)
 		if !from.Allows(r) || s.Access.WithholdsListing(r, from) {
 			continue
 		}

@@ -135,7 +135,7 @@ func (a Asker) isInScope(s report.Scope) bool {
 	switch {
 	case a.IsOutsider && s.To == "":
 		return false
-	case s.ByID && !a.knowsID:
+	case s.HidesName() && !a.knowsID:
 		return false
 	}
 	return s.Includes(a.ID) && (!s.LANOnly || a.isLocal())

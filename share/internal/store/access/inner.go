@@ -30,7 +30,7 @@ func HasFixedListing(r catalog.Record) bool {
 // alone is passed on by an offer or a link, and so goes to whoever has the code or the link.
 func (ru *Rules) AudienceOfDir(scope report.Scope) report.Scope {
 	if ru.IsPrivate(scope) {
-		return report.Scope{Unlisted: true}
+		return report.Scope{Unlisted: true, ByLink: true}
 	}
 	return scope
 }

@@ -79,7 +79,7 @@ func (c *Catalog) HasDigestPrefix(prefix []byte, allow func(Record) bool) (bool,
 				if err != nil {
 					return false, err
 				}
-				hasSuchKey := !r.Scope.ByID || bytes.Equal(bucket, bucketContents)
+				hasSuchKey := !r.Scope.HidesName() || bytes.Equal(bucket, bucketContents)
 				if ok && r.isComplete() && hasSuchKey && allow(r) {
 					return true, nil
 				}

@@ -34,6 +34,8 @@ type Followed struct {
 	Name      names.Name `json:"name"` // name of the publisher's directory
 	Publisher peer.ID    `json:"publisher,omitempty"`
 	Group     string     `json:"group,omitempty"` // local name of the group, if the name is in a group
+	// Link is the content ID in the link by which the directory is followed; zero: it is followed by its name.
+	Link content.ID `json:"link,omitzero"`
 	// Peers are asked first for new versions.
 	Peers []peer.AddrInfo `json:"peers,omitempty"`
 	// Version is the last version that was saved completely. Seq is that of the newest manifest that was found, and Since that

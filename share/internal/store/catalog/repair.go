@@ -74,7 +74,7 @@ func (c *Catalog) salvageFrom(path string) (r report.CatalogRepaired, err error)
 	defer readUntilDamage(func() { old.Close() })
 	s := &salvage{c: c, old: old, gaps: map[string]gap{}}
 	for _, name := range [][]byte{bucketOutboards, bucketOwners, bucketOwnerNotes, bucketFollowed, bucketFollowedFiles, bucketRestricted, bucketVersions, bucketSightings,
-		bucketWithdrawals, bucketNetwork, bucketContentNetworks, bucketClosedContents, bucketFarCommands, bucketKeptCommands, bucketLinked,
+		bucketWithdrawals, bucketNetwork, bucketContentNetworks, bucketClosedContents, bucketFarCommands, bucketKeptCommands, bucketLinked, bucketLinkHolders,
 		bucketSaved, bucketFetched, bucketLeftOut, bucketExcluded, bucketInherited, bucketSpellings,
 		bucketTargets, bucketReplicas, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketRemoved} {
 		if err := s.copyBucket(name); err != nil {

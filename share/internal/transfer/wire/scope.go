@@ -16,6 +16,9 @@ type Scope struct {
 	LANOnly  bool   `json:"lan_only,omitempty"`
 	Unlisted bool   `json:"unlisted,omitempty"`
 	To       string `json:"to,omitempty"`
+	// ByLink is true if the name alone must not open a copy. To is then set only so that a peer that does not know ByLink
+	// serves its copy to nobody.
+	ByLink bool `json:"by_link,omitempty"`
 	// Area is set if the share stays in some local networks: areaHere or areaElsewhere. LANOnly is then true as well,
 	// so that a peer that knows only that field stays within the limit.
 	Area string `json:"area,omitempty"`
@@ -43,8 +46,8 @@ func ScopeOf(c *report.Scope, asker peer.ID) *Scope {
 		return nil
 	}
 
-	t := &Scope{LANOnly: c.LANOnly, Unlisted: c.Unlisted}
-	if c.To != "" {
+	t := &Scope{LANOnly: c.LANOnly, Unlisted: c.Unlisted, ByLink: c.ByLink && c.To == ""}
+	if c.To != "" || c.ByLink {
 		t.To = asker.String()
 	}
 
@@ -70,7 +73,7 @@ func (t *Scope) Parse() (*report.Scope, error) {
 		return nil, nil
 	}
 
-	c := &report.Scope{LANOnly: t.LANOnly, Unlisted: t.Unlisted, Bounds: t.parseBounds()}
+	c := &report.Scope{LANOnly: t.LANOnly, Unlisted: t.Unlisted, ByLink: t.ByLink, Bounds: t.parseBounds()}
 	if t.Extensible && t.Area != "" {
 		c.LANOnly = false
 	}
@@ -82,6 +85,9 @@ func (t *Scope) Parse() (*report.Scope, error) {
 	c.To, err = names.DecodePeerID(t.To)
 	if err != nil {
 		return nil, errors.New("invalid peer ID in the scope")
+	}
+	if t.ByLink {
+		c.To = ""
 	}
 	return c, nil
 }
