@@ -272,7 +272,7 @@ func (w *household) shareFiles(t *testing.T) {
 	ann.press("Sharing")
 	ann.chooseFiles("Choose files…", ann.write(t, 1000, "diary.txt"))
 	ann.seesAtOnce("{} is shared")
-	ann.at("diary.txt").sees("people with the link or the exact name")
+	ann.at("diary.txt").sees("only people with the link")
 
 	ann.pick("Who can see and download it", "everyone")
 	w.b.Must("Page.reload", nil, nil) // the choice must be remembered
@@ -291,7 +291,7 @@ func (w *household) shareFiles(t *testing.T) {
 	ann.press("Choose “{}”")
 	ann.at("Recipes").sees("changes are shared")
 	ann.at("Recipes").press("×")
-	ann.pick("Who can see and download it", "people with the link or the exact name") // the manual's screenshot shows the default
+	ann.pick("Who can see and download it", "only people with the link") // the manual's screenshot shows the default
 	ann.check("share")
 	if lab.Exists(ann.path("p2pshare", "Recipes")) {
 		t.Error("the folder was copied")
@@ -490,7 +490,7 @@ func (w *household) moveComputer(t *testing.T) {
 	ann.press("Share")
 	ann.misses("no longer there")
 	ann.at("Recipes").sees("only for {}")
-	ann.at("diary.txt").sees("people with the link or the exact name")
+	ann.at("diary.txt").sees("only people with the link")
 	ann.at("film.mkv").sees(ann.path("Documents", "Old"))
 }
 

@@ -163,7 +163,7 @@ func TestPageInChromium(t *testing.T) {
 	tree := filepath.Join(here.Dir, "holiday")
 	lab.WriteRandom(t, filepath.Join(tree, "day 1", "beach.jpg"), 100*lab.KiB, "beach")
 	lab.WriteRandom(t, filepath.Join(tree, "notes.txt"), 1000, "notes")
-	b.Await("people with the link or the exact name are chosen", `document.querySelector('[name=scope]').value === 'unlisted'`)
+	b.Await("only people with the link are chosen", `document.querySelector('[name=scope]').value === 'by_link'`)
 	b.DropFiles(dropped, tree)
 	b.Await("what was dropped in the list", `[...document.querySelectorAll('#shares-list h3')].map(e => e.textContent).sort().join() === `+
 		lab.QuoteJS(strings.Join([]string{hostileName, "holiday"}, ",")))
@@ -173,7 +173,7 @@ func TestPageInChromium(t *testing.T) {
 	if !slices.Contains([]string{hostileName, "holiday"}, listed.Text("name")) {
 		t.Errorf("ls ends with %v", listed)
 	}
-	if scope, _ := listed["scope"].(map[string]any); scope["unlisted"] != true {
+	if scope, _ := listed["scope"].(map[string]any); scope["unlisted"] != true || scope["by_link"] != true {
 		t.Errorf("what was dropped for whoever has the link is shared as %v", listed)
 	}
 	b.Run(`document.querySelector('#shares-list [aria-label^="Link to"]').click()`)

@@ -7,10 +7,14 @@ import { who } from './text.js'
 
 const peopleOf = scope => [scope?.to, ...scope?.also ?? []].filter(Boolean)
 
+/** @type {(scope?: { by_link?: boolean, to?: string }) => boolean} People who were chosen one by one need no link. */
+const needsLink = scope => !!scope?.by_link && !scope.to
+
 // describeAudience returns who can download a share with this scope.
 export function describeAudience(scope) {
   const people = peopleOf(scope)
-  return [people.length && t.forOneOnly(people.map(who).join(', ')), scope?.lan_only && t.scopeNearby, scope?.unlisted && t.scopeLink]
+  return [people.length && t.forOneOnly(people.map(who).join(', ')), scope?.lan_only && t.scopeNearby,
+    scope?.unlisted && (needsLink(scope) ? t.scopeLink : t.scopeName)]
     .filter(Boolean).join(' · ') || t.scopeEveryone
 }
 
@@ -20,9 +24,10 @@ const peopleMax = 50 // devices to choose from
 // returns the choice, and draw updates the devices to choose from.
 export function makeAudience(scope) {
   const chosen = new Set(peopleOf(scope))
-  const first = chosen.size ? 'people' : scope?.lan_only ? 'lan_only' : scope?.unlisted ? 'unlisted' : ''
+  const first = chosen.size ? 'people' : scope?.lan_only ? 'lan_only' : needsLink(scope) ? 'by_link' : scope?.unlisted ? 'unlisted' : ''
   const select = h('select', { name: 'scope', onchange: draw },
-    [['unlisted', t.scopeLink], ['people', t.scopePeople], ['lan_only', t.scopeNearby], ['', t.scopeEveryone]]
+    [['by_link', t.scopeLink], ['unlisted', t.scopeName], ['people', t.scopePeople], ['lan_only', t.scopeNearby], ['', t.scopeEveryone]]
+      .filter(([value]) => value !== 'unlisted' || value === first) // only a share that has this audience can keep it
       .map(([value, text]) => h('option', { value, selected: value === first }, text)))
   const list = h('ul', { class: 'choices', 'aria-label': t.scopePeople })
 
@@ -41,6 +46,7 @@ export function makeAudience(scope) {
 
   function readScope() {
     const kept = select.value === first && scope // has restrictions that the command line can combine with this one
+    if (select.value === 'by_link') return { ...kept, unlisted: true, by_link: true }
     if (select.value !== 'people') return select.value ? { ...kept, [select.value]: true } : undefined
     if (!chosen.size) throw new Error(t.choosePerson)
     const [to, ...also] = chosen

@@ -34,7 +34,9 @@ export function remember(field) {
   const key = 'choice-' + field.name
   const what = field.type === 'checkbox' ? 'checked' : 'value'
   const kept = localStorage.getItem(key)
+  const usual = field[what]
   if (kept !== null) field[what] = JSON.parse(kept)
+  if (field.selectedIndex < 0) field[what] = usual // the stored choice no longer exists
   field.addEventListener('change', () => localStorage.setItem(key, JSON.stringify(field[what])))
 }
 

@@ -17,7 +17,7 @@ let newest = '' // path of the share whose link is shown
 let known = [] // the shares, and things that were shared in this tab since these were loaded
 
 export function start() {
-  audience = makeAudience({ unlisted: true })
+  audience = makeAudience({ unlisted: true, by_link: true })
   $('audience').append(audience.element)
   remember(audience.select)
   chooser('share', take, shareInPlace)
