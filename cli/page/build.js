@@ -20,12 +20,15 @@ const target = process.argv[2] ?? here + '/dist/index.html'
 const hash = text => `'sha256-${createHash('sha256').update(text).digest('base64')}'`
 const read = name => readFile(`${here}/${name}`, 'utf8')
 
-// Leaves out the texts of errors in libraries. They are for programmers, and take 1 KB.
+// Matches an error whose argument has only texts and values, and calls no function.
+const errorWithText = /new (\w*Error)\((?:(['"`])(?:(?!\2)[^\\\n]|\\.)*\2|[\w\s.+])+\)/g
+
+// Leaves out the texts of errors in libraries. They are for programmers, and take 2 KB.
 const terse = {
   name: 'terse',
   setup: ({ onLoad }) => onLoad({ filter: /@noble.*\.js$/ }, async ({ path }) => {
     const source = await readFile(path, 'utf8')
-    return { contents: source.replace(/new (\w*Error)\((['"`])(?:(?!\2)[^\\$\n]|\\.)*\2( [+] \w+)?\)/g, 'new $1()') }
+    return { contents: source.replace(errorWithText, 'new $1()') }
   })
 }
 
