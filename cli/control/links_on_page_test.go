@@ -214,9 +214,10 @@ func TestLinkHasAnEncryptedDownload(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := newBrowser(t, &links.ServingLink{URL: o.Link})
-	_, token, _ := strings.Cut(o.Link, "#")
-	b.open(token)
 	_, html, _ := b.do("GET", "/", "", nil)
+	if _, token, _ := strings.Cut(o.Link, "#"); strings.Contains(html, token) || strings.Contains(html, `data-locked=""`) {
+		t.Errorf("the page must have the encrypted code, and not the token:\n%s", html)
+	}
 	_, rest, _ := strings.Cut(html, `data-peers="`)
 	peers, _, _ := strings.Cut(rest, `"`)
 	if k, err := share.ParseCodeLink(b.base + "/page#" + o.Code + "/" + peers); err != nil || len(k.Peers) != 1 || k.Peers[0].ID != ann.node.ID() {

@@ -222,6 +222,9 @@ func (w *household) showAlbumToGuest(t *testing.T) {
 	guest := newUser(w.b, ann.habit, address)
 	guest.fill("Code (the part of the link after #)", strings.ToLower(token))
 	guest.press("Open")
+	guest.sees("hills-02.jpg")
+	guest.press("Continue without encryption")
+	guest.sees("{} (not encrypted)")
 	guest.sees("This link works once*")
 	guest.pressAll("hills-02.jpg", "Save")
 	w.b.AwaitSaved()
@@ -235,7 +238,7 @@ func (w *household) showAlbumToGuest(t *testing.T) {
 
 	ann.press("Let several people use it until {}")
 	ann.sees("works again and again until {}")
-	guest.press("Download all")
+	guest.press("{} (not encrypted)")
 	ann.at("Album").sees("Delivered to {}")
 	ann.daemon.End(t, syscall.SIGTERM)
 	ann.start(t)
@@ -244,5 +247,6 @@ func (w *household) showAlbumToGuest(t *testing.T) {
 	link := ann.readField(token)
 	guest.turn().Open("about:blank")
 	w.b.Open(link)
+	guest.press("Continue without encryption")
 	guest.sees("This link works until {}.")
 }

@@ -51,7 +51,7 @@ func tickFive(b *lab.Chromium) {
 	b.Await("the whole photo", `document.querySelector('.fv-stage > img[alt="IMG [6].jpg"]')?.naturalWidth === 480`)
 	b.Press(" ", "Escape")
 	awaitFocusOnPhoto(b, 6)
-	b.Await("five ticks, and two stops for Tab", `document.querySelector('.fv-download').textContent === 'Download 5' && document.querySelectorAll('.fv li [tabindex="0"]').length === 2`)
+	b.Await("five ticks, and two stops for Tab", `/^Download 5\b/.test(document.querySelector('.fv-download').textContent) && document.querySelectorAll('.fv li [tabindex="0"]').length === 2`)
 }
 
 // awaitFocusOnPhoto waits for the last step of a viewer that closes.
@@ -91,6 +91,7 @@ func TestGuestPicksPhotos(t *testing.T) {
 		t.Errorf("the first screen loads %d thumbnails and %d photos", small, whole)
 	}
 	tickFive(b)
+	b.Await("the remark on the button", `document.querySelector('.fv-download').textContent === 'Download 5 (not encrypted)'`)
 	checkAllLooks(b, "photos-guest")
 
 	b.Press("Enter")
@@ -117,20 +118,40 @@ func TestGuestPicksPhotos(t *testing.T) {
 func TestGuestsPickIsInTheActivity(t *testing.T) {
 	t.Parallel()
 	testset.Long(t, "takes a browser")
+	t.Run("encrypted", func(t *testing.T) {
+		checkGuestsPick(t, func(b *lab.Chromium) {
+			tickFive(b)
+			b.SaveTo(t.TempDir())
+			b.Enter(".fv-download")
+			b.AwaitSaved()
+		})
+	})
+	t.Run("not encrypted", func(t *testing.T) {
+		checkGuestsPick(t, func(b *lab.Chromium) {
+			b.Await("the encrypted page", `document.querySelector('aside button')`)
+			b.Run(`document.querySelector('aside button').click()`)
+			b.Await("the plain page", `location.pathname === '/'`)
+			tickFive(b)
+			checkSavedArchive(t, b, func() { b.Enter(".fv-download") }, fivePhotos...)
+		})
+	})
+}
+
+// checkGuestsPick checks what the sender learns when a guest saves five photos.
+func checkGuestsPick(t *testing.T, saveFive func(*lab.Chromium)) {
 	hosts := lab.NewNetwork(t).LAN(2)
 	ann := lab.NewPeer(t)
 	ann.Netns = hosts[0]
 	b := lab.StartChromiumIn(t, hosts[1])
 	send := ann.Start(t, "send", paintHoliday(t, ann), "--link")
 	b.Open(send.Await(t, "the link", func(e lab.Event) bool { return e.Text("link") != "" }).Text("link"))
-	tickFive(b)
-	checkSavedArchive(t, b, func() { b.Enter(".fv-download") }, fivePhotos...)
+	saveFive(b)
 	// The sender counts files only when the browser has closed the connection, which may be after it has saved them.
 	send.Await(t, "the guest's pick", func(e lab.Event) bool { return strings.Contains(e.Text("message"), "has 5 of 41 files") })
 	send.End(t, os.Interrupt)
 	ann.Start(t, "transfers", "--history").Await(t, "5 of 41", func(e lab.Event) bool {
-		picked, _ := e["picked"].(map[string]any)
-		return fmt.Sprint(picked["count"], " of ", picked["of"]) == "5 of 41"
+		tally, _ := e["tally"].(map[string]any)
+		return fmt.Sprint(tally["files"], " of ", tally["of"]) == "5 of 41"
 	})
 }
 

@@ -117,7 +117,9 @@ func TestSendOnThePage(t *testing.T) {
 	downloads := t.TempDir()
 	b.Must("Browser.setDownloadBehavior", lab.Event{"behavior": "allow", "downloadPath": downloads, "eventsEnabled": true}, nil)
 	b.InTab(b.NewTab(link), func() {
-		b.Await("the phone's page", `document.querySelector('a.main')`)
+		b.Await("the phone's page", `document.querySelector('aside button')`)
+		b.Run(`document.querySelector('aside button').click()`)
+		b.Await("the page without encryption", `document.querySelector('a.main')`)
 		checkAllLooks(b, "phone")
 		b.Run(`document.querySelector('a.main').click()`)
 	})

@@ -57,7 +57,7 @@ func (g *Gateway) List(r *http.Request, m share.Meant) (*Listing, error) {
 		return nil, err
 	}
 	pass := r.URL.Query().Get(PassParam)
-	list := &Listing{Texts: preferredLanguageTexts(r), Version: describeVersion(m)}
+	list := &Listing{Texts: preferredLanguageTexts(r), Version: describeVersion(m), IsUnencrypted: g.cfg.IsUnencrypted}
 	timeOf, end := g.cfg.Library.FetchTimes(r.Context(), m)
 	defer end()
 	for i, e := range rows {

@@ -90,6 +90,8 @@ type Config struct {
 	PagePolicy string
 	// Scripts is true if listings may run the folder view: see Listing.AllowScript.
 	Scripts bool
+	// IsUnencrypted is true if the files cross a network by plain HTTP. The buttons of listings then say so.
+	IsUnencrypted bool
 	// Attach is true if browsers must save all files, also those that they can display.
 	Attach bool
 	// Packed, if set, is called for each file that was written into an archive, with its name there.

@@ -29,6 +29,8 @@ type Listing struct {
 	More    template.HTMLAttr // link to the next page; empty on the last one
 	Version string            // of the directory, to which the positions refer; the parameter "version" of a pick
 	Nonce   string            // set by AllowScript
+
+	IsUnencrypted bool // see Config
 }
 
 // ListedFile is a file or directory in a Listing.
@@ -49,6 +51,14 @@ func (l *Listing) HTML() (template.HTML, error) {
 	var part strings.Builder
 	err := listingTemplate().Execute(&part, l)
 	return template.HTML(part.String()), err
+}
+
+// Label returns the text of a button that downloads files.
+func (l *Listing) Label(key string) string {
+	if l.IsUnencrypted {
+		return l.SayUnencrypted(key)
+	}
+	return l.Say(key)
 }
 
 // Style returns the style sheet of the folder view.

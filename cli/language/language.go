@@ -99,6 +99,11 @@ func (t Texts) Say(key string, values ...string) string {
 	return strings.NewReplacer(values...).Replace(t[key])
 }
 
+// SayUnencrypted returns the text of a button, with the remark that its download is not encrypted.
+func (t Texts) SayUnencrypted(key string) string {
+	return t.Say("notEncrypted", "{action}", t.Say(key))
+}
+
 // HTML is like Say for a text with elements. It escapes the values, and isolates them from the writing
 // direction of the text.
 func (t Texts) HTML(key string, values ...string) template.HTML {

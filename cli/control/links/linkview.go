@@ -28,6 +28,7 @@ type linkView struct {
 	Once            bool             // the link ends with the first complete download
 	Expires         string
 	Peers           string // the sender in the form of a page link; empty: no encrypted download
+	LockedCode      string // see lockCode; empty: the token does not lead to the encrypted download
 	Receive, Sent   bool
 	Max             int64  // maximum size of a received file in bytes
 	MaxSize         string // Max as text
@@ -55,14 +56,13 @@ func (l *servedLink) pageView(r *http.Request) *linkView {
 		v.Items = append(v.Items, gateway.ListedFile{Name: escapeForPage(string(m.Name)), URL: "/file/" + strconv.Itoa(n), Position: n, Size: m.Size, Dir: m.Kind == share.KindDir})
 	}
 	if len(l.items) > 1 {
-		v.Listing = &gateway.Listing{Texts: in, Files: v.Items, Archive: &url.URL{Path: "/all.zip"}}
+		v.Listing = &gateway.Listing{Texts: in, Files: v.Items, Archive: &url.URL{Path: "/all.zip"}, IsUnencrypted: true}
 	} else if dirs {
 		v.Listing, _ = l.newGateway(v.Items[0].URL).List(r, items[0]) // after an error, the page links to the directory, which explains it
 	}
 	if known {
 		v.Size = in.Size(sum)
 	}
-	v.Peers = l.listPagePeers()
 	offer := l.findOffer()
 	v.Once = offer.Uses == 1
 	if t := offer.Tally; t.IsPartial() {

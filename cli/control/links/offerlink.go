@@ -239,6 +239,7 @@ func (l *servedLink) configureGateway(base string) gateway.Config {
 	c.Base = base
 	c.PagePolicy = contentSecurityPolicy()
 	c.Scripts = true
+	c.IsUnencrypted = true
 	c.OnlyLocal = l.path != "" || l.offer != ""
 	return c
 }

@@ -307,7 +307,7 @@ func (l *servedLink) servePage(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Security-Policy", contentSecurityPolicy())
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	if !l.hasCookie(r) {
-		linkTemplate().Execute(w, &linkView{Texts: preferredLanguageTexts(r), Peers: l.listPagePeers()})
+		linkTemplate().Execute(w, l.openingView(r))
 		return
 	}
 	l.withHashingNotice(l.serveItemsPage)(w, r)

@@ -20,9 +20,9 @@ func TestLinkPageIsInTheGuestsLanguage(t *testing.T) {
 		req:   ServeLinkRequest{Receive: "/in", ReceiveBytes: 4 << 20},
 		items: []share.Meant{share.NewMeant("👩\u200d👧 film.mp4", content.ID{1}, share.KindFile, 8<<20)}}
 	for language, wants := range map[string][]string{
-		"en": {`lang="en"`, "<main>", `From <bdi>ann\u202e-laptop</bdi>`, "<h1>👩\u200d👧 film.mp4</h1>", "8.4 MB", ">Download</a>", ">Open it here</a>", "(up to 4.2 MB each)", "until 3 December, 15:04."},
-		"de": {`lang="de"`, `Von <bdi>ann\u202e-laptop</bdi>`, "8,4 MB", ">Herunterladen</a>", ">Hier öffnen</a>", "(jeweils bis 4,2 MB)", "bis 3.12., 15:04 Uhr."},
-		"fr": {`lang="fr"`, `De <bdi>ann\u202e-laptop</bdi>`, "8,4 Mo", ">Télécharger</a>", "(jusqu’à 4,2 Mo chacun)", "jusqu’au 03/12 à 15:04."},
+		"en": {`lang="en"`, "<main>", `From <bdi>ann\u202e-laptop</bdi>`, "<h1>👩\u200d👧 film.mp4</h1>", "8.4 MB", ">Download (not encrypted)</a>", ">Open it here</a>", "(up to 4.2 MB each)", "until 3 December, 15:04."},
+		"de": {`lang="de"`, `Von <bdi>ann\u202e-laptop</bdi>`, "8,4 MB", ">Herunterladen (unverschlüsselt)</a>", ">Hier öffnen</a>", "(jeweils bis 4,2 MB)", "bis 3.12., 15:04 Uhr."},
+		"fr": {`lang="fr"`, `De <bdi>ann\u202e-laptop</bdi>`, "8,4 Mo", ">Télécharger (non chiffré)</a>", "(jusqu’à 4,2 Mo chacun)", "jusqu’au 03/12 à 15:04."},
 	} {
 		r := httptest.NewRequest("GET", "/", nil)
 		r.Header.Set("Accept-Language", language)

@@ -65,7 +65,7 @@ offline, the offer waits. With the code that p2pshare receive --link printed
 there, the offer is accepted automatically.
 
 The QR code appears only in a terminal. A phone on this network that scans it
-needs no p2pshare, and downloads the files in the browser, over plain HTTP.
+needs no p2pshare, and downloads the files in the browser.
 --no-link turns this off.
 
 With the setting web_page it also prints a link that opens in any browser, on any

@@ -255,7 +255,7 @@ func openOfferLines(e *offers.Offered, to, howToEnd string, height int, now time
 		last = slices.Insert(last, 1, "browser   "+e.WebLink)
 	}
 	if e.Link != "" {
-		phones := []string{"phones    " + e.Link + " (plain HTTP)"}
+		phones := []string{"phones    " + e.Link}
 		whole := slices.Concat(lines, phones, human.QRCode(e.Link), last)
 		if len(e.Hidden) > 0 && human.CountRows(whole) > height-2 { // the first line makes room for the hidden files
 			whole[0] = firstLine("; until " + until)

@@ -7,7 +7,7 @@ import { sizes } from './visible.js'
 
 const { lang } = document.documentElement
 const form = document.getElementById('listing')
-const { archive, version, words, units, partial } = form.dataset
+const { archive, version, words, units, partial, remark } = form.dataset
 
 const entries = [...form.querySelectorAll('li')].map(row => ({
   ...row.dataset, name: row.dataset.name, size: row.dataset.kind === 'dir' ? 0 : Number(row.dataset.size),
@@ -31,9 +31,12 @@ function download(chosen, all) {
   make('a', { ...mayUpload && { download: '' }, href: isOneFile ? chosen[0].file : address }).click()
 }
 
+const texts = textsOf(JSON.parse(words), filler(lang))
+
 form.replaceWith(folderView({
   name: '',
-  words: textsOf(JSON.parse(words), filler(lang)),
+  words: texts,
+  downloadText: count => remark.replace('{action}', texts.download(count)), // links for guests are plain HTTP
   size: sizes(lang, units.split(' ')),
   list: () => entries,
   thumbnail: entry => entry.thumbnail,

@@ -3,6 +3,7 @@
 import { proveCode } from '../files/code.js'
 import { giving } from '../files/give.js'
 import { keysOf, openOffer } from '../files/left.js'
+import { tokenOf, unlockLink } from '../files/locked.js'
 import { connect, identityOf, newIdentity } from '../net/connect.js'
 import { parseLink } from '../net/link.js'
 import { button, copier, h, setText, show } from './dom.js'
@@ -81,13 +82,24 @@ async function showHome (problem) {
   showStart({ problem, shared, send: await phone && send })
 }
 
+/**
+ * Adds the way to the sender's plain page. It is for networks that block WebRTC, and for files that this browser can't store.
+ * @param {string} token
+ */
+function offerUnencrypted (token) {
+  const leave = button(t.withoutEncryption, () => location.assign('/?unencrypted#' + token), { class: 'second' })
+  document.querySelector('main').after(h('aside', {}, leave))
+}
+
 document.documentElement.lang = lang
 if (location.protocol === 'http:' && !isSecureContext) document.body.append(h('footer', {}, t.plainHTTP))
 addEventListener('hashchange', () => location.reload())
 const phone = register()
 tidyLinks()
 const fragment = location.hash.slice(1)
-const open = () => connecting(t.connecting, () => openLink(fragment))
+const token = location.protocol === 'http:' && tokenOf(fragment)
+const open = () => connecting(t.connecting, () => openLink(token ? unlockLink(fragment) : fragment))
+if (token) offerUnencrypted(token)
 if (fragment && isBuiltIn(navigator)) {
   // Opening the link would make this browser its receiver, and no other could use it then.
   const link = h('p', { class: 'text' }, location.href)
