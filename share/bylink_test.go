@@ -74,3 +74,23 @@ func TestShareByLinkCanBeFollowed(t *testing.T) {
 		}
 	})
 }
+
+func TestLinkOfARemovedShareOpensNoLaterOne(t *testing.T) {
+	t.Parallel()
+	ann, _ := startPeer(t, node.Config{NoDHT: true})
+	watched := AddOptions{Scope: onlyByLink, Watch: true}
+	path := ann.write(t, "scan.pdf", []byte("for bob"))
+	link := ann.lib.Link(addTo(t, ann.lib, path, watched))
+	if found, err := ann.lib.catalog.ByLinked(link.ID); err != nil || len(found) != 1 {
+		t.Fatalf("the link leads to %d shares (%v), want 1", len(found), err)
+	}
+
+	if _, err := ann.lib.Remove(t.Context(), path); err != nil {
+		t.Fatal(err)
+	}
+	addTo(t, ann.lib, ann.write(t, "scan.pdf", []byte("for another person")), watched)
+
+	if found, err := ann.lib.catalog.ByLinked(link.ID); err != nil || len(found) != 0 {
+		t.Errorf("the old link leads to %d shares (%v), want none", len(found), err)
+	}
+}

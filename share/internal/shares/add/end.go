@@ -22,7 +22,7 @@ func (ad *Adder) End(r catalog.Record, why report.State) (done bool, err error) 
 			return err // keep the share: its restriction was not stored, so a watched directory could publish its files to everybody
 		}
 		if r.Own && r.Owner.IsZero() {
-			if err := ad.Catalog.ForgetLinkHolders(r.Path); err != nil {
+			if err := errors.Join(ad.Catalog.ForgetLinked(r.Path), ad.Catalog.ForgetLinkHolders(r.Path)); err != nil {
 				return err
 			}
 		}

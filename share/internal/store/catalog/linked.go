@@ -55,3 +55,22 @@ func (c *Catalog) listLinkedPaths(id content.ID) ([]string, error) {
 		return paths, nil
 	})
 }
+
+// ForgetLinked is for a share that ends, so that its links do not lead to a later share at its path.
+func (c *Catalog) ForgetLinked(path string) error {
+	keys, err := queryInReadTx(c.db, func(tx *bbolt.Tx) (keys [][]byte, _ error) {
+		if b := tx.Bucket(bucketLinked); b != nil {
+			for key, linked := range entriesWithPrefix(b, nil) {
+				if string(linked) == path {
+					keys = append(keys, slices.Clone(key))
+				}
+			}
+		}
+		return keys, nil
+	})
+	if err != nil || len(keys) == 0 {
+		return err
+	}
+
+	return c.db.Update(func(tx *bbolt.Tx) error { return deleteKeys(tx.Bucket(bucketLinked), keys) })
+}
