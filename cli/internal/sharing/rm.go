@@ -29,9 +29,9 @@ The links for browsers and the unfinished pins of that path also end. Its open
 offers stay, and are named. If you have only sent the path, rm takes it out of
 its offers. A shared folder around the path keeps it, and is named.
 
-The name is also withdrawn: devices that ask for it as published by this device learn
-that it is no longer shared. This takes effect the next time that a device with this
-data directory is connected to the DHT.`,
+Devices that only seed their download stop passing it on, in any version: within
+seconds if they are connected to this device, and otherwise when they next meet it.
+Pins go on, and so does the share of somebody who has added their own copy.`,
 		Example: `  p2pshare rm talk.mp4  # by its name
   p2pshare rm ~/papers  # by its path
   p2pshare rm --all     # all shares`,

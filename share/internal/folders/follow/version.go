@@ -101,7 +101,7 @@ func (fo *Follower) updateOrGiveWay(ctx context.Context, f *catalog.Followed, ra
 		fo.Log.Warn("deleting old versions failed", "dir", f.Dir, "err", err)
 	}
 	isNew := f.Tried != f.Version || f.Unfinished
-	needsUpdate := isNew || f.Scope != m.Scope || !isUnchangedSinceUpdate(f, root)
+	needsUpdate := isNew || f.Scope != m.Scope || !isUnchangedSinceUpdate(f, root) || fo.isSharedAgain(f.Dir, m)
 	if !needsUpdate && !hasNewAttrs {
 		return got, nil
 	}
@@ -128,7 +128,7 @@ func (fo *Follower) prepareDownload(f catalog.Followed, progress func(report.Pro
 	d.Seeds = saving.SeedsForUpdate(f.Dir)
 	share, _, err := fo.Catalog.StrictestShareAt(f.Dir)
 	d.Folder = f.Dir
-	d.IsUnserved = err != nil || (d.WillReshare() && isUnserved(&f, share))
+	d.IsUnserved = err != nil || (d.WillReshare() && fo.isUnserved(&f, share))
 	return d
 }
 
@@ -149,8 +149,15 @@ func (fo *Follower) takeOverRecord(dir string) (catalog.Record, error) {
 }
 
 // isUnserved reports whether the user has stopped sharing a followed directory, or publishes it as a share of their own.
-func isUnserved(f *catalog.Followed, share catalog.Record) bool {
-	return share.Own || (!f.Version.IsZero() && share.Key == 0)
+func (fo *Follower) isUnserved(f *catalog.Followed, share catalog.Record) bool {
+	withdrawn, _ := fo.Catalog.Unseeded(f.Dir) // after an error, the user counts as the cause
+	return share.Own || (!f.Version.IsZero() && share.Key == 0 && withdrawn == 0)
+}
+
+// isSharedAgain reports whether the publisher has ended the seeding of a followed directory, and has signed m since.
+func (fo *Follower) isSharedAgain(dir string, m report.Manifest) bool {
+	withdrawn, _ := fo.Catalog.Unseeded(dir) // after an error, it stays unseeded
+	return withdrawn > 0 && m.Seq > withdrawn
 }
 
 // linkSlowDownloads prepares an update to the version f.Tried. The slow downloads that it starts run at most until ctx ends.
@@ -339,7 +346,7 @@ func (k *followKind) updateAll(ctx context.Context) (u *Update, err error) {
 	if isFirstUpdate(f) && !k.share.Own {
 		u.Earlier = k.share.Key
 	}
-	if !k.WillReshare() || isUnserved(f, k.share) {
+	if !k.WillReshare() || k.follower.isUnserved(f, k.share) {
 		return u, k.runUpdate(ctx, u, k.now)
 	}
 	u.Key, err = k.follower.Catalog.Begin(f.Dir)

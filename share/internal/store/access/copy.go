@@ -39,6 +39,28 @@ func (ru *Rules) AsReceivedHere(told *report.Scope) *report.Scope {
 	return &scope
 }
 
+// JudgeCopy decides about the asker's copy of the content of m, a manifest of this peer. The copy stands unless the user has
+// removed, renamed or restricted its share, or a later version of it. Whether that share is served now does not matter. For a copy
+// that does not stand, scope has its new restrictions, or is nil if the asker must stop seeding it.
+func (ru *Rules) JudgeCopy(m report.Manifest, from Asker) (stands bool, scope *report.Scope, err error) {
+	same, err := ru.Catalog.ByID(m.ID)
+	if err != nil {
+		return false, nil, err
+	}
+	isOther := func(r catalog.Record) bool { return !r.Own || !r.Owner.IsZero() || r.Name.Lookup() != m.Name.Lookup() }
+	same = slices.DeleteFunc(same, isOther)
+	if len(same) == 0 {
+		revoked, err := ru.Catalog.LastRevoked(m.Name)
+		return m.Seq > revoked, nil, err
+	}
+
+	if slices.ContainsFunc(same, func(r catalog.Record) bool { return !r.IsNarrowerThan(m.Scope, m.Until) }) {
+		return true, nil, nil
+	}
+	allowed := slices.DeleteFunc(same, func(r catalog.Record) bool { return !from.ByID().isInScope(r.Scope) })
+	return false, combineScopes(allowed, from.ScopeToTell), nil
+}
+
 // ScopeForDownload returns the scope of a downloaded copy of id. The argument told is the scope that the source has
 // reported, or nil. The argument signed is the manifest by which the content was found, if there is one.
 func (ru *Rules) ScopeForDownload(ctx context.Context, id content.ID, told *report.Scope, signed node.Envelope) (report.Scope, error) {

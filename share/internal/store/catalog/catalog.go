@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
@@ -42,7 +43,7 @@ import (
 //
 // In addition there are the buckets of Replicas (replicarecords.go, replicas.go) and of followed directories
 // (followed.go), and buckets that are created when they are first written (seen.go, saved.go, records.go,
-// restricted.go, network.go, spellings.go, migrate.go).
+// restricted.go, revoked.go, network.go, spellings.go, migrate.go).
 //
 // A share is added in stages: first its record with the stage "adding", then its files in batches. The last
 // transaction sets the stage to "live", and sets the stage of the previous share at the same path to
@@ -56,6 +57,10 @@ type Catalog struct {
 	Withdraw Withdraw
 	// AsAnnounced adds the restrictions of the moment to a record. Like Withdraw, it may be set before the catalog is used.
 	AsAnnounced func(Record) Record
+	// Seeded, which is set like Withdraw, is called after a download has been stored for seeding. It must not use the catalog.
+	Seeded func(Record)
+	// Revocations rings after a share of the user has been removed, renamed or restricted; see revoked.go.
+	Revocations chans.Bell
 
 	db      database
 	commits commits
@@ -261,14 +266,14 @@ func (c *Catalog) PagesWritten() int64 {
 	return stats.GetPageCount()
 }
 
-// CountRecords returns the number of records in each bucket that is not empty, except bucketWithdrawals. Tests use
+// CountRecords returns the number of records in each bucket that is not empty, except those of withdrawals. Tests use
 // it to check that no record is left behind.
 func (c *Catalog) CountRecords() (map[string]int, error) {
 	return queryInReadTx(c.db, func(tx *bbolt.Tx) (map[string]int, error) {
 		sizes := map[string]int{}
 		return sizes, tx.ForEach(func(name []byte, b *bbolt.Bucket) error {
 			return b.ForEach(func(k, v []byte) error {
-				if !bytes.Equal(name, bucketWithdrawals) {
+				if !bytes.Equal(name, bucketWithdrawals) && !bytes.Equal(name, bucketRevoked) {
 					sizes[string(name)]++
 				}
 				return nil

@@ -76,7 +76,8 @@ func (c *Catalog) salvageFrom(path string) (r report.CatalogRepaired, err error)
 	for _, name := range [][]byte{bucketOutboards, bucketOwners, bucketOwnerNotes, bucketFollowed, bucketFollowedFiles, bucketRestricted, bucketVersions, bucketSightings,
 		bucketWithdrawals, bucketNetwork, bucketContentNetworks, bucketClosedContents, bucketFarCommands, bucketKeptCommands, bucketLinked, bucketLinkHolders,
 		bucketSaved, bucketFetched, bucketLeftOut, bucketExcluded, bucketInherited, bucketSpellings,
-		bucketTargets, bucketReplicas, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketRemoved} {
+		bucketTargets, bucketReplicas, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketRemoved,
+		bucketRevoked, bucketUnseeded} {
 		if err := s.copyBucket(name); err != nil {
 			return r, err
 		}

@@ -21,7 +21,8 @@ func (c *Catalog) Revise(r Record, changed []HashedFile, gone []string) (dropped
 		if err != nil {
 			return err
 		}
-		return errors.Join(unindexShare(tx, now), putShare(tx, r), indexShare(tx, r), c.updateWithdrawal(tx, r), c.updateWithdrawal(tx, now))
+		return errors.Join(unindexShare(tx, now), putShare(tx, r), indexShare(tx, r), c.updateWithdrawal(tx, r), c.updateWithdrawal(tx, now),
+			c.recordSuccession(tx, now, r))
 	})
 }
 

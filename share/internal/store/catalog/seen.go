@@ -35,6 +35,8 @@ type Version struct {
 	Size int64      `json:"size"`
 	Seq  int64      `json:"seq"`
 	At   time.Time  `json:"at"` // time of the download
+	// Withdrawn is true if the publisher has told this peer to stop seeding the version.
+	Withdrawn bool `json:"withdrawn,omitempty"`
 }
 
 func versionKey(publisher peer.ID, name names.Name) []byte {
@@ -72,6 +74,24 @@ func (c *Catalog) PutVersion(publisher peer.ID, name names.Name, v Version) erro
 			return err
 		}
 		return b.Put(key, data)
+	})
+}
+
+// MarkVersionWithdrawn sets Version.Withdrawn, unless the last downloaded version is newer than the manifest seq.
+func (c *Catalog) MarkVersionWithdrawn(publisher peer.ID, name names.Name, seq int64) error {
+	return c.updateBatched(func(tx *bbolt.Tx) error {
+		key := versionKey(publisher, name)
+		var last Version
+		if json.Unmarshal(getOptional(tx, bucketVersions, key), &last) != nil || last.Seq > seq {
+			return nil
+		}
+
+		last.Withdrawn = true
+		data, err := json.Marshal(last)
+		if err != nil {
+			return err
+		}
+		return tx.Bucket(bucketVersions).Put(key, data)
 	})
 }
 

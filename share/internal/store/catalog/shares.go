@@ -96,7 +96,8 @@ func (c *Catalog) MakeLive(r *Record, rest ...HashedFile) (old Key, err error) {
 			return err
 		}
 		old = previous.Key
-		return errors.Join(putShare(tx, *r), indexShare(tx, *r), c.updateWithdrawal(tx, *r), c.updateWithdrawal(tx, previous))
+		return errors.Join(putShare(tx, *r), indexShare(tx, *r), c.updateWithdrawal(tx, *r), c.updateWithdrawal(tx, previous),
+			c.recordSuccession(tx, previous, *r), unmarkUnseeded(tx, r.Path))
 	})
 	if err != nil {
 		r.Key = given
@@ -147,7 +148,7 @@ func (c *Catalog) replaceShare(r Record, errIfRemoved error) error {
 		if now.ID != r.ID || now.Attrs != r.Attrs {
 			return errIfRemoved
 		}
-		return errors.Join(rewriteShare(tx, now, r), c.updateWithdrawal(tx, now))
+		return errors.Join(rewriteShare(tx, now, r), c.updateWithdrawal(tx, now), c.recordSuccession(tx, now, r))
 	})
 }
 
@@ -207,7 +208,7 @@ func (c *Catalog) RemoveUntil(ctx context.Context, key Key) error {
 				return err
 			}
 			if r.isComplete() {
-				if err := errors.Join(unindexShare(tx, r), c.updateWithdrawal(tx, r)); err != nil {
+				if err := errors.Join(unindexShare(tx, r), c.updateWithdrawal(tx, r), c.recordRemoval(tx, r)); err != nil {
 					return err
 				}
 			}
