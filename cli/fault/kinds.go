@@ -16,6 +16,7 @@ const (
 	KindNotShared     = "not_shared"
 	KindSettingLocked = "setting_locked"
 	KindUnreachable   = "unreachable"
+	KindWithdrawn     = "withdrawn"
 
 	kindLeaderFull = "leader_full"
 	kindTimeout    = "timeout"

@@ -50,7 +50,7 @@ type GetOptions = struct {
 const UnfinishedText = "this version is unfinished, because a program on its publisher's device was still writing; get it again later"
 
 // UnconfirmedText describes Got.Unconfirmed.
-const UnconfirmedText = "no other device confirms this name, so there may be a newer version"
+const UnconfirmedText = "its publisher has not confirmed this name, so there may be a newer version"
 
 // Got is the result of a download. Its Path is empty if the content was written to GetOptions.Output. If files of a
 // directory could not be saved (ErrPartial), Problems lists them, and all other files are in place. A download that
@@ -94,7 +94,7 @@ type Got struct {
 	SetAside   FileList `json:"set_aside,omitzero"`     // files that were replaced, and whose earlier content is kept
 	SetAsideIn string   `json:"set_aside_in,omitempty"` // absolute path of the directory in which they are kept
 
-	// true: no other peer has confirmed the name, so this is the version of an earlier download, and there may be a newer one
+	// true: the publisher has not confirmed the name, so this is the version of an earlier download, and there may be a newer one
 	Unconfirmed bool `json:"unconfirmed,omitempty"`
 
 	// true: the publisher has shared this version while a program was still writing the file, or a file of the directory

@@ -195,6 +195,10 @@ var ErrOnlyLocal = fmt.Errorf("%w", ErrNotFound)
 // ErrPublisherAbsent: the one publisher that a request names can't be reached. It matches ErrUnreachable.
 var ErrPublisherAbsent = fmt.Errorf("%w", ErrUnreachable)
 
+// ErrUnconfirmed: a name leads to no new version, and neither its publisher nor its group has confirmed the known one. It matches
+// ErrUnreachable.
+var ErrUnconfirmed = fmt.Errorf("%w", ErrUnreachable)
+
 // ErrNotInside: a share was found, and lacks the requested path. It matches ErrNotFound.
 var ErrNotInside = fmt.Errorf("%w", ErrNotFound)
 

@@ -33,6 +33,8 @@ const (
 	KeyPublisherEdited  = "get.publisher_edited"
 	KeyPublisherOlder   = "get.publisher_older"
 
+	KeyUnconfirmed = "get.unconfirmed"
+
 	KeyChangedLater = "entry.changed_later"
 	KeyLeftOut      = "add.left_out"
 )

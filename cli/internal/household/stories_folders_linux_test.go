@@ -77,14 +77,13 @@ func TestUnconfirmedNameIsNoSilentSuccess(t *testing.T) {
 			id := w.capture(ann, "add prices", `b3:(\w{8})`)
 			w.expect(bob, exitDone, "trust "+ann.id+" --as ann")
 			for range 2 {
-				w.refute(w.expect(bob, exitDone, get+" --force -q"), "confirms")
+				w.refute(w.expect(bob, exitDone, get+" --force -q"), "confirmed")
 			}
-			w.refute(w.expect(ann, exitDone, "get prices --force -q"), "confirms")
+			w.refute(w.expect(ann, exitDone, "get prices --force -q"), "confirmed")
 			w.loseDevice(ann)
-			w.expect(bob, exitDone, get+" -q", "no other device confirms")
-			w.expect(bob, exitDone, get, "no other device confirms")
-			w.expect(bob, exitDone, get+" -q --json", `"unconfirmed":true`)
-			w.expect(bob, int(fault.Unreachable), get+" --force -q", "no other device confirms")
+			for _, flags := range []string{"", " -q", " -q --json", " --force -q"} {
+				w.expect(bob, int(fault.Unreachable), get+flags, "publisher has not confirmed")
+			}
 			w.expect(bob, exitDone, "get --force prices#"+id)
 		})
 	}

@@ -46,6 +46,9 @@ func (a *publisherAbsence) explain(what string, err error) error {
 		return a.nameContent(what, err)
 	}
 	e := fault.Of(err)
+	if e != nil && (e.Key == report.KeyUnconfirmed || e.Kind == fault.KindWithdrawn) { // the earlier version is not used
+		return err
+	}
 	if e == nil || !hasFoundNoSource(e) {
 		a.progress.PrintEvent(a.note)
 		return a.nameContent(what, err)

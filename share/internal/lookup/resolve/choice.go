@@ -53,6 +53,10 @@ func (s *tierSearch) resolveByChosenPublisher(f *Outcome, choice report.Choice) 
 		f.notes = f.notes[:noted] // the last version is not used
 		return true, s.reportSuccessors(f, choice, now[0], successors, hasWithdrawn)
 	}
+	isOfferedByOthers := len(successors) > 0 || len(s.indexed) > 0
+	if hasWithdrawn && !isOfferedByOthers && s.what.Prefix == "" && s.hasWithdrawnContent(choice.Publisher, now[0]) {
+		return true, s.newWithdrawnError(choice.Publisher)
+	}
 	f.Candidates = now
 	if choice.Among > 1 && (len(now) > 1 || now[0].ID != choice.ID) && s.what.Prefix == "" {
 		s.reportChangedContentConflict(f, choice)

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/patience"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -121,36 +120,6 @@ func (q *Request) noteSearchProblems(f *Outcome, trust report.Trust) {
 	if f.silent > 0 {
 		q.meter.Note("%d more devices claim this name but did not respond in time", f.silent)
 	}
-}
-
-// IsUnconfirmed reports whether c, the result of Resolve, is only what a name meant at an earlier download, and no other peer has
-// it under that name now. It may wait for the end of the search.
-func (q *Request) IsUnconfirmed(c Candidate) bool {
-	self := q.resolver.Node.ID()
-	isSelected := !q.what.ID.IsZero() || q.what.Prefix != "" || !q.options.Pick.IsZero()
-	if isSelected || c.indexed != nil || q.outcome.work == nil || slices.Contains(c.Publishers, self) {
-		return false
-	}
-
-	confirms := func(k Candidate) bool {
-		return k.ID == c.ID && slices.ContainsFunc(k.Holders, func(p peer.AddrInfo) bool { return p.ID != self })
-	}
-	isLastDownload := func(publisher peer.ID) bool {
-		last, _ := q.outcome.work.lastDownloadedFrom(publisher) // the search has logged an error
-		return last != nil && last.ID == c.ID
-	}
-
-	isOnlyInDHT := len(c.Holders) == 0 && c.knownSince.IsZero()
-	isNews := isOnlyInDHT && !slices.ContainsFunc(c.Publishers, isLastDownload)
-
-	<-q.outcome.work.groups
-	isPinned := slices.ContainsFunc(q.outcome.work.indexed, func(k Candidate) bool { return k.ID == c.ID })
-	if confirms(c) || isNews || isPinned {
-		return false
-	}
-
-	<-q.outcome.work.strangers
-	return !slices.ContainsFunc(q.outcome.work.search.buildCandidates(anyPublisher, c.Tier), confirms)
 }
 
 // pickOrProbeCandidates returns the candidate that the user picked. If the user has not picked one, it returns all

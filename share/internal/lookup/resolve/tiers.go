@@ -272,7 +272,7 @@ func (s *tierSearch) resolvePublisherName(ctx context.Context, f *Outcome) error
 		return nil
 	}
 	if s.search.firstUnwithdrawnSeq(p) > 0 {
-		return report.Explainf(report.ErrNotFound, "%s: %w: %s", s.resolver.quoteRequest(s.what), ErrWithdrawn, s.trust.Mention(p))
+		return s.newWithdrawnError(p)
 	}
 	q = s.search.publisherInquiryResult(p)
 	if q.answered {

@@ -72,7 +72,8 @@ func (d *Download) saveAndReshareTree(ctx context.Context, c resolve.Candidate, 
 	t.StoreNotes(ctx, d.Catalog, d.attrsID) // after an error, the next download reads the files
 	f.addDifferencesToResult(got)
 	t.NoteDifferences()
-	got.Already = t.WasComplete() && got.Edited.Count == 0
+	d.wasComplete = t.WasComplete()
+	got.Already = d.wasComplete && got.Edited.Count == 0
 	willReshare := d.WillReshare() && !t.Unrecorded && t.Problems.Count+got.Edited.Count == 0
 	if !willReshare {
 		if err := errors.Join(f.forgetSavedFiles(), f.keepInClosedNetwork(), f.stopPassingOnEarlier()); err != nil {

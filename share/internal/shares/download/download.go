@@ -137,6 +137,7 @@ type Download struct {
 	recordedPath  string // target.path of the last target; empty: none was opened
 	outdatedShare string // path of a share of the user whose files the download changes, and which is not watched
 	isTargetCopy  bool   // options.Target is an earlier copy, although the catalog has no record of it
+	wasComplete   bool   // the directory at the target has needed no file, although the user may have edited some
 
 	// Settings that a Kind may change.
 	selected    disk.Attrs                          // of the file that options.Path selects
@@ -276,6 +277,7 @@ func (d *Download) findAndDownload(ctx context.Context) (got Got, err error) {
 	d.scanDuringSearch(ctx)
 	defer d.endUpdate()
 
+	_, isPlain := d.Kind.(PlainKind) // a followed directory reports the absence of its publisher in its state
 	c, err := d.Kind.FindContent(ctx)
 	if err != nil {
 		return got, err
@@ -285,23 +287,29 @@ func (d *Download) findAndDownload(ctx context.Context) (got Got, err error) {
 		c.Envelope = node.Envelope{}
 	}
 
-	_, isPlain := d.Kind.(PlainKind) // a followed directory reports the absence of its publisher in its state
-	isUnconfirmed := isPlain && d.request.IsUnconfirmed(c)
+	confirm := sync.OnceValue(func() error { return d.request.Confirm(ctx, c) })
+	isUnconfirmed := isPlain && d.request.IsRepeated(c) && confirm() != nil
 	if isUnconfirmed && d.options.Force {
-		return got, fmt.Errorf("%q: %s: %w", names.Escape(d.what.String()), report.UnconfirmedText, report.ErrUnreachable)
+		return got, confirm()
 	}
 
 	err = d.Book.UntilBlocked(ctx, c.ID, func(ctx context.Context) (err error) {
 		got, err = d.downloadContent(ctx, c)
 		return err
 	})
-
-	if err == nil || errors.Is(err, report.ErrPartial) {
-		d.request.Remember(c)
-		got.Unconfirmed = isUnconfirmed
-	} else if isPlain {
-		err = resolve.ExplainFailure(err, d.request.FindAbsence(c))
+	if err != nil && !errors.Is(err, report.ErrPartial) {
+		if isPlain {
+			err = resolve.ExplainFailure(err, d.request.FindAbsence(c))
+		}
+		return got, err
 	}
+	d.request.Remember(c)
+
+	bringsNothing := err == nil && (got.Already || d.wasComplete)
+	if isPlain && bringsNothing {
+		return got, confirm()
+	}
+	got.Unconfirmed = isUnconfirmed
 	if got.Unconfirmed {
 		d.Meter.Note("warning: %s", report.UnconfirmedText)
 	}
