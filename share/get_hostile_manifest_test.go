@@ -146,6 +146,7 @@ func TestGetFromTakesOnlyThatPublishersContent(t *testing.T) {
 		if err != nil || got.ID != c.ID {
 			t.Errorf("Get from %s = %s, %v, want %s", c.Publishers[0], got.ID, err, c.ID)
 		}
+		getter.dir = t.TempDir()
 		got, err = getter.get(t, c.Publishers[0].String()+"/plan.txt", GetOptions{NoServe: true})
 		if err != nil || got.ID != c.ID {
 			t.Errorf("Get of the publisher's name = %s, %v, want %s", got.ID, err, c.ID)

@@ -95,6 +95,39 @@ func TestRestrictionReachesSeeders(t *testing.T) {
 
 		s.loseDevice(s.ann)
 		s.expect(s.bob, exitNotFound, "get slip", "withdrawn")
+		s.expect(s.bob, exitNotFound, "get "+s.ann.id+"/slip", "withdrawn")
+	})
+}
+
+func TestRestrictionOfALaterVersionReachesABlockedSeeder(t *testing.T) {
+	tellSeeding(t, func(s *seeding) {
+		s.expect(s.ann, exitDone, "block "+s.bob.id)
+		s.saveFile(s.ann, s.file, "second")
+		s.expect(s.ann, exitDone, "add slip --unlisted")
+		s.expectSeeding(false)
+	})
+}
+
+func TestCtrlCWithdrawsNothingUntilRm(t *testing.T) {
+	tellStory(t, func(w *world) {
+		s := &seeding{world: w, ann: w.addDevice("ann", w.home), bob: w.addServer("bob"), file: "slip"}
+		w.saveFile(s.ann, "slip", "first")
+		addForAWhile := func(name string) *command {
+			add := w.launch(s.ann, "add --json "+name)
+			w.awaitText(add, `"added"`)
+			return add
+		}
+
+		add := addForAWhile("slip")
+		w.expect(s.bob, exitDone, "get slip")
+		add.pressCtrlC()
+		w.awaitEnd(add)
+
+		w.saveFile(s.ann, "other", "other")
+		addForAWhile("other")
+		s.expectSeeding(true)
+		w.expect(s.ann, exitDone, "rm slip")
+		s.expectSeeding(false)
 	})
 }
 

@@ -53,8 +53,8 @@ func (s *tierSearch) resolveByChosenPublisher(f *Outcome, choice report.Choice) 
 		f.notes = f.notes[:noted] // the last version is not used
 		return true, s.reportSuccessors(f, choice, now[0], successors, hasWithdrawn)
 	}
-	isOfferedByOthers := len(successors) > 0 || len(s.indexed) > 0
-	if hasWithdrawn && !isOfferedByOthers && s.what.Prefix == "" && s.hasWithdrawnContent(choice.Publisher, now[0]) {
+	isOffered := len(now[0].present) > 0 || len(successors) > 0 || len(s.indexed) > 0
+	if !isOffered && s.what.Prefix == "" && s.hasWithdrawnContent(choice.Publisher, now[0]) {
 		return true, s.newWithdrawnError(choice.Publisher)
 	}
 	f.Candidates = now

@@ -283,6 +283,9 @@ func (s *tierSearch) resolvePublisherName(ctx context.Context, f *Outcome) error
 	if err != nil {
 		return err
 	}
+	if held != nil && s.hasWithdrawnContent(p, *held) {
+		return s.newWithdrawnError(p)
+	}
 	if held != nil {
 		f.Candidates = []Candidate{*held}
 		f.noteEarlierVersion(report.KeyPublisherAbsent, report.Sentencef("%s is unreachable: using the version downloaded on %s%s",

@@ -114,8 +114,8 @@ func TestWithdrawnNameOfAnotherPublisherIsAConflict(t *testing.T) {
 	if _, err := old.Lib.Remove(t.Context(), "app.tar"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := web.Get(t, "app.tar", o); !errors.Is(err, share.ErrUnreachable) {
-		t.Errorf("Get while nobody else has the name: %v, want ErrUnreachable", err)
+	if _, err := web.Get(t, "app.tar", o); !errors.Is(err, share.ErrNotFound) {
+		t.Errorf("Get while nobody else has the name: %v, want ErrNotFound", err)
 	}
 	build := successor.Add(t, successor.Write(t, "app.tar", []byte("2")), share.AddOptions{})
 	if _, err := web.Get(t, "app.tar", o); !errors.Is(err, share.ErrChanged) {
