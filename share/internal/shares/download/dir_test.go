@@ -35,7 +35,7 @@ func TestGetDirectoryBringsTheTree(t *testing.T) {
 		t.Errorf("second Get = %+v, %v, want the tree found in place", again, err)
 	}
 	// Downloads are re-shared: the second peer does not need the original one.
-	sharer.Lib.Remove(t.Context(), root)
+	sharer.Lib.PauseShares()
 	got, err = second.Get(t, s.ID.String(), share.GetOptions{Peers: nil})
 	if err != nil {
 		t.Fatalf("Get from the getter: %v", err)
