@@ -83,7 +83,7 @@ func TestSealedFileIsFoundByID(t *testing.T) {
 	if got := must(o.client[o.bob].Get(t.Context(), jobs.GetRequest{What: id.String(), Dir: t.TempDir()}, nil, nothing))(t); got.Name != "plan.txt" || !got.Kept {
 		t.Errorf("got %+v", got)
 	}
-	must(o.client[o.bob].Unpin(t.Context(), groups.PinRequest{What: id.String()}))(t)
+	must(o.client[o.bob].Unpin(t.Context(), groups.PinRequest{What: id.String(), Force: true}))(t)
 	for line := range o.client[o.bob].Pins(t.Context(), nil) {
 		t.Errorf("still pinned: %+v", line)
 	}
@@ -217,7 +217,7 @@ func TestSealedFileDoesNotHideOrdinaryOneFromFollower(t *testing.T) {
 	if got := must(client.Get(ctx, jobs.GetRequest{What: "@office/plan.txt", Dir: t.TempDir()}, nil, nothing))(t); got.ID != ordinary.ID {
 		t.Errorf("got %s, want the ordinary file", got.ID)
 	}
-	must(client.Unpin(ctx, groups.PinRequest{What: "plan.txt"}))(t)
+	must(client.Unpin(ctx, groups.PinRequest{What: "plan.txt", Force: true}))(t)
 	if left := listed(t, "pins", client.Pins(ctx, nil)); len(left) != 1 || !sealed.IsSealed(left[0].Name) {
 		t.Errorf("unpin has left %+v", left)
 	}

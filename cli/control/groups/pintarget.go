@@ -155,7 +155,9 @@ func (s *Server) resolvePinTarget(ctx context.Context, req PinRequest) (toPin, e
 	if !namesPublisher || m.Doubt != "" {
 		o.unverified = found[0].Unverified()
 	}
-	if o.unverified != "" && what.Prefix == "" {
+
+	isChosen := namesPublisher || m.Publisher != "" || what.Prefix != ""
+	if o.unverified != "" && !isChosen && !slices.Contains(found[0].Publishers, s.cfg.Node.ID()) {
 		return toPin{}, explainStrangersFile(req.What, found[0])
 	}
 	return o, nil
