@@ -209,6 +209,7 @@ func TestAddManyAgainIsAddOfEach(t *testing.T) {
 					do(err)
 					before[path] = r
 				}
+				o.DropRestrictions = true
 				add := func(path string) AddOutcome {
 					o := o
 					warnings := []string(nil)

@@ -11,8 +11,10 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/shares/add"
 	"github.com/p2pshare/p2pshare/share/internal/store/access"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/store/exclusion"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // A path that is added again keeps its restrictions and its reach, unless a person drops them. The command, the API and Add all
@@ -21,13 +23,8 @@ import (
 // KeyKeptRestrictions is the key of the warning that a share has restrictions which its request lacks.
 const KeyKeptRestrictions = "add.kept_restrictions"
 
-// KeptRestrictions lists the restrictions of an earlier share that a request lacks. This type is an alias, with these fields:
-//
-//	Scope         the earlier audience; nil if the request is for no more people
-//	OtherNetwork  the earlier share belongs to another closed network
-//	Until         the earlier end
-//	Exclude       the earlier patterns
-type KeptRestrictions = add.Kept
+// KeptRestrictions lists the restrictions of an earlier share that a request lacks. Package share/report shows its fields.
+type KeptRestrictions = report.KeptRestrictions
 
 // Earlier looks up how paths were shared so far. It is for one request, and safe for concurrent use.
 type Earlier struct {
@@ -42,7 +39,7 @@ func (l *Library) ReadEarlier(paths ...string) Earlier {
 }
 
 // Find returns the share whose restrictions belong to an absolute path. If that share has ended, or is a directory above the path,
-// the result has only a scope. place is the path under which the restrictions are recorded.
+// the result has only a scope, and the area of a LAN-only one. place is the path under which the restrictions are recorded.
 func (e Earlier) Find(path string) (old Share, place string) {
 	l := e.library
 	place = e.findPlaceOfRules(path)
@@ -54,11 +51,19 @@ func (e Earlier) Find(path string) (old Share, place string) {
 		return old, place
 	}
 
-	scope, _ := l.FindRestriction(place, true)
-	return Share{Scope: scope}, place
+	known, _ := l.adder.RestrictionAround(place) // Add fails as well if the catalog can't be read
+	if known == nil {
+		return Share{}, place
+	}
+	old = Share{Scope: known.WithoutBounds()}
+	if known.LANOnly && known.Bounds.Area != report.AreaElsewhere {
+		old.Area = known.Bounds.Area
+	}
+	return old, place
 }
 
-// findPlaceOfRules returns another path if the user has restricted a share through a link that leads elsewhere now.
+// findPlaceOfRules returns another path if the user has restricted a share through a link that leads elsewhere now, or has
+// moved a directory with patterns.
 func (e Earlier) findPlaceOfRules(path string) string {
 	l := e.library
 	hasRules := func(path string) bool {
@@ -69,6 +74,11 @@ func (e Earlier) findPlaceOfRules(path string) string {
 
 	if earlier := l.FindEarlierPlace(path); earlier != "" && hasRules(earlier) && !hasRules(path) {
 		return earlier
+	}
+	if moved := exclusion.FindEarlierPath(l.catalog, path); moved != "" && !hasRules(path) {
+		if _, isShared := l.FindShareAt(moved); !isShared { // otherwise FindMovedShares knows more
+			return moved
+		}
 	}
 	return path
 }
@@ -96,8 +106,10 @@ func (e Earlier) FindArea(old Share, scope Scope) (area Area, found bool) {
 	mayBeLimited := !old.Download && (!old.Area.IsZero() || len(old.Term.Commands) > 0)
 	namesPeople := scope.To != "" && !scope.LANOnly // they get it in any network
 	switch {
-	case !mayBeLimited || namesPeople || l.HasEnded(old):
+	case !mayBeLimited || namesPeople:
 		return area, false
+	case old.Path == "" || l.HasEnded(old): // only the networks that the user has asked for outlast a share
+		return old.Area, old.Scope.LANOnly && scope.LANOnly && !old.Area.IsZero()
 	case old.Area.IsZero() && !l.terms.Now().HasReachedFar(old.Term) && !l.EndsWithCommands(old):
 		return l.AreaHere(), true
 	}

@@ -129,7 +129,7 @@ func (s *Server) applyTerms(t checkedTerms, path string, o share.AddOptions) (_ 
 	if continues {
 		old = continued
 	}
-	o.Area, err = s.continueArea(t, old, o.Scope)
+	o.Area, err = s.continueArea(t, old, path, o.Scope)
 	if err != nil || !t.RefuseTakenName {
 		return o, kept, err
 	}
@@ -166,7 +166,7 @@ func (s *Server) keepRestrictions(t checkedTerms, old share.Share, place string,
 }
 
 // continueArea returns the area of a share that replaces old. It is wider than that of old only if the request says so.
-func (s *Server) continueArea(t checkedTerms, old share.Share, scope share.Scope) (share.Area, error) {
+func (s *Server) continueArea(t checkedTerms, old share.Share, path string, scope share.Scope) (share.Area, error) {
 	library := s.cfg.Library
 	area, isLimited := t.earlier.FindArea(old, scope)
 	switch {
@@ -177,7 +177,7 @@ func (s *Server) continueArea(t checkedTerms, old share.Share, scope share.Scope
 	case t.ExtendHere:
 		return library.ExtendHere(area), nil
 	case t.Continues == "" && library.IsOutsideOf(share.Share{Scope: scope, Area: area}):
-		return area, fault.Errorf(fault.Refused, "%s is shared only on another network", share.Escape(old.Path)).
+		return area, fault.Errorf(fault.Refused, "%s is only for another network", share.Escape(path)).
 			OfKind(KindNotServedHere).WithHint("extend_here also shares it on this one")
 	}
 	return area, nil

@@ -47,7 +47,7 @@ type GetOptions = struct {
 }
 
 // UnfinishedText describes Got.Unfinished.
-const UnfinishedText = "this version is unfinished, because a program on its publisher's device was still writing; get it again later"
+const UnfinishedText = "this version is unfinished, because a program on its publisher's device was still writing; get it again later, with --force for a single file"
 
 // UnconfirmedText describes Got.Unconfirmed.
 const UnconfirmedText = "its publisher has not confirmed this name, so there may be a newer version"

@@ -34,3 +34,11 @@ const (
 
 // IsServed reports whether anybody can download the share.
 func (s Standing) IsServed() bool { return s == StandingServed || s == StandingNearby }
+
+// KeptRestrictions lists the restrictions of an earlier share that a request lacks. The zero value means that it lacks none.
+type KeptRestrictions struct {
+	Scope        *Scope // nil: the request is for no more people
+	OtherNetwork bool   // the earlier share belongs to another closed network
+	Until        time.Time
+	Exclude      []string
+}

@@ -26,10 +26,10 @@ var restrictingValues = map[string]bool{
 	"ipfs":           false,
 }
 
-// isRestrictingFlag reports whether the command has a flag that keeps something private.
+// isRestrictingFlag reports whether the command has a flag or a variable that keeps something private.
 func (s *Settings) isRestrictingFlag(key string) bool {
 	v := s.Values[key]
-	if !v.IsFromFlag() {
+	if !v.IsExplicit() {
 		return false
 	}
 	if key == "listen" {
@@ -37,7 +37,7 @@ func (s *Settings) isRestrictingFlag(key string) bool {
 	}
 
 	restricting, isSwitch := restrictingValues[key]
-	value, _ := strconv.ParseBool(strings.Join(v.Texts, "")) // the flag has checked it
+	value, _ := strconv.ParseBool(strings.Join(v.Texts, "")) // Read has checked it
 	return isSwitch && value == restricting
 }
 
@@ -45,7 +45,7 @@ func listensOnlyOnLoopback(addrs []ma.Multiaddr) bool {
 	return len(addrs) > 0 && !slices.ContainsFunc(addrs, func(a ma.Multiaddr) bool { return !manet.IsIPLoopback(a) })
 }
 
-// HasRestrictingFlags reports whether the command has a flag that keeps something private.
+// HasRestrictingFlags reports whether the command has a flag or a variable that keeps something private.
 func (s *Settings) HasRestrictingFlags() bool {
 	return slices.ContainsFunc(settingTable, func(row setting) bool { return s.isRestrictingFlag(row.key) })
 }

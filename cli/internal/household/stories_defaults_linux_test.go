@@ -10,6 +10,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/share/synclab"
 )
 
 // guardedAdd is a situation in which add asks before it loosens a restriction.
@@ -270,5 +271,59 @@ func TestRestrictingFlagIsObeyedOrRefused(t *testing.T) {
 
 		w.expect(ann, exitDone, "add a.txt --no-dht --max-up 10M")
 		w.expect(bob, exitDone, "get a.txt")
+	})
+}
+
+func TestSeedersDropAFolderThatHasLostAFileToARule(t *testing.T) {
+	for name, restrict := range map[string]func(w *world, ann, bob *device){
+		"its own audience": func(w *world, ann, bob *device) { w.expect(ann, exitDone, "add pics/cover.jpg --to "+bob.id) },
+		"--exclude":        func(w *world, ann, _ *device) { w.expect(ann, exitDone, "add pics --exclude cover.jpg") },
+		"a later line":     func(w *world, ann, _ *device) { w.saveFile(ann, "pics/.p2pignore", "cover.jpg\n") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			tellStory(t, func(w *world) {
+				synclab.SilenceNotifications(w.t)
+				ann, bob := w.addServer("ann"), w.addServer("bob")
+				w.savePictures(ann)
+				w.expect(ann, exitDone, "add pics --watch")
+				w.expect(bob, exitDone, "get pics")
+
+				restrict(w, ann, bob)
+				time.Sleep(11 * time.Minute)
+				w.refute(w.expect(bob, exitDone, "ls -v"), "pics")
+				w.expectText(bob, "pics/cover.jpg", "cover.jpg")
+			})
+		})
+	}
+}
+
+func TestEndedRulesFollowTheirFolder(t *testing.T) {
+	tellStory(t, func(w *world) {
+		ann, bob := w.addServer("ann"), w.addServer("bob")
+		w.savePictures(ann)
+		w.expect(ann, exitDone, "add pics --exclude pics/2025/private --exclude *.raw")
+		w.expect(ann, exitDone, "rm pics")
+		w.moveFile(ann, "pics", "album")
+
+		w.expect(ann, exitDone, "add album", "stays shared without")
+		w.expectDownload(bob, "album", "album/2025/beach.jpg", "album/cover.jpg")
+		w.expect(ann, exitDone, "add album --drop-restrictions", "5 files")
+		w.expect(ann, exitDone, "rm album")
+		w.expect(ann, exitDone, "add album", "5 files")
+	})
+}
+
+func TestLANOnlyMeansOneNetworkForPartsAndAfterRm(t *testing.T) {
+	tellStory(t, func(w *world) {
+		ann := w.addServer("ann")
+		w.savePictures(ann)
+		w.expect(ann, exitDone, "add pics --lan-only")
+		w.carryTo(w.cafe, ann)
+
+		w.expect(ann, exitRefused, "add pics/2025", "--extend here")
+		w.expect(ann, exitDone, "rm pics")
+		w.expect(ann, exitRefused, "add pics", "--extend here")
+		w.expect(ann, exitDone, "add pics --extend here")
+		w.expect(w.addDevice("eve", w.cafe), exitDone, "get pics")
 	})
 }

@@ -35,7 +35,7 @@ func (p *pathAdder) askAboutNetwork(ctx context.Context) error {
 	if !p.con.AskToLoosen(ctx, situation+".\n"+question) {
 		if ctx.Err() == nil {
 			command := slices.Concat([]string{"p2pshare add", path, "--extend here"}, p.ownFlags)
-			p.con.ReportError(fault.Errorf(fault.Refused, "%s, so it was not added again", situation).
+			p.con.ReportError(fault.Errorf(fault.Refused, "%s, so it was not added", situation).
 				WithHint("to share it on this one too: %s", strings.Join(command, " ")))
 		}
 		return ctx.Err()

@@ -480,7 +480,7 @@ func printDownload(con *console.Console, s *config.Settings, req jobs.GetRequest
 	switch {
 	case explainsOwnShare && (d.Already || d.Kept): // nothing more is shared than before
 	case d.Kept:
-		con.PrintInfo("kept      for you only; p2pshare add %s shares it with everybody", fault.QuoteForShell(console.RelativePath(d.Path)))
+		con.PrintInfo("kept      for you only; p2pshare add %s --drop-restrictions shares it with everybody", fault.QuoteForShell(console.RelativePath(d.Path)))
 	case d.Shared != nil && !peerServes && !req.PassOn:
 		con.PrintInfo("unshared  for now; add, daemon, bootstrap and ui would share it with %s", describePassingOn(s, req, d))
 	case d.Shared != nil && con.IsBrief():

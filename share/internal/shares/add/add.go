@@ -310,6 +310,7 @@ type addJob struct {
 	unchanged       bool              // true if the shared files have not changed
 	problemsChanged bool              // true if only the list of problems has changed
 	diskMissing     bool              // true if a disk that was mounted in the directory is missing
+	hasTakenOut     bool              // true if a rule leaves out a file of the previous version
 	linked          bool              // true if the walk has followed a symbolic link to a directory in the share
 
 	links    map[string]string // see disk.Walker.Links
@@ -493,6 +494,11 @@ func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.Fil
 		return report.Share{}, errors.Join(err, a.removeNewKey(), a.adder.Publisher.DropListing(s))
 	}
 
+	if a.hasTakenOut {
+		if err := a.adder.Catalog.RevokeVersions(old); err != nil {
+			a.warnf("", "other devices may still seed the files that are left out now: %v", err)
+		}
+	}
 	if old.Key != 0 && old.Name != "" && old.Name != s.Name {
 		a.warnf("add.renamed", "its previous name %s is no longer shared", names.Escape(string(old.Name)))
 	}

@@ -287,6 +287,11 @@ func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, queue *
 		w.Enter = func(local string) { a.enter(filepath.Join(a.path, filepath.FromSlash(local))) }
 	}
 	w.Meant = a.checkSubdirectory
+	if a.run != runCompare && a.previous.Own && a.owner.IsZero() {
+		w.Omitted = func(local string) {
+			a.hasTakenOut = a.hasTakenOut || a.adder.hasPath(a.previous.Key, filepath.Join(a.path, filepath.FromSlash(local)))
+		}
+	}
 
 	wasWatched := a.updatedKey != 0 && a.previous.Watch != nil
 	if wasWatched {

@@ -18,17 +18,9 @@ type Earlier struct {
 	Exclude    []string
 }
 
-// Kept lists the restrictions of an earlier share that a request lacks. The zero value means that it lacks none.
-type Kept struct {
-	Scope        *report.Scope // nil: the request is for no more people
-	OtherNetwork bool          // the earlier share belongs to another closed network
-	Until        time.Time
-	Exclude      []string
-}
-
 // KeepRestrictions returns o with the restrictions of old that it lacks, and lists them. With mayReplacePeople, the people that o
 // names replace the earlier ones.
-func KeepRestrictions(old Earlier, o Options, mayReplacePeople bool) (_ Options, kept Kept) {
+func KeepRestrictions(old Earlier, o Options, mayReplacePeople bool) (_ Options, kept report.KeptRestrictions) {
 	if mayReplacePeople && o.Scope.To != "" {
 		old.Scope.To = o.Scope.To
 		old.Scope.Also = o.Scope.Also

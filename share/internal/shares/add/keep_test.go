@@ -23,24 +23,24 @@ func TestKeepRestrictions(t *testing.T) {
 		asked            options
 		mayReplacePeople bool
 		want             options
-		kept             Kept
+		kept             report.KeptRestrictions
 	}{
-		{"no restriction", Earlier{IsRecorded: true}, options{}, false, options{}, Kept{}},
-		{"narrower", Earlier{Scope: only(ann, bob)}, options{Scope: only(bob)}, false, options{Scope: only(bob)}, Kept{}},
-		{"everybody", Earlier{Scope: only(ann)}, options{}, true, options{Scope: only(ann)}, Kept{Scope: new(only(ann))}},
-		{"one in common", Earlier{Scope: only(ann, bob)}, options{Scope: only(cat, bob)}, false, options{Scope: only(bob)}, Kept{Scope: new(only(ann, bob))}},
-		{"none in common", Earlier{Scope: only(ann)}, options{Scope: only(cat)}, false, options{Scope: only(ann)}, Kept{Scope: new(only(ann))}},
-		{"other people", Earlier{Scope: only(ann)}, options{Scope: only(cat)}, true, options{Scope: only(cat)}, Kept{}},
+		{"no restriction", Earlier{IsRecorded: true}, options{}, false, options{}, report.KeptRestrictions{}},
+		{"narrower", Earlier{Scope: only(ann, bob)}, options{Scope: only(bob)}, false, options{Scope: only(bob)}, report.KeptRestrictions{}},
+		{"everybody", Earlier{Scope: only(ann)}, options{}, true, options{Scope: only(ann)}, report.KeptRestrictions{Scope: new(only(ann))}},
+		{"one in common", Earlier{Scope: only(ann, bob)}, options{Scope: only(cat, bob)}, false, options{Scope: only(bob)}, report.KeptRestrictions{Scope: new(only(ann, bob))}},
+		{"none in common", Earlier{Scope: only(ann)}, options{Scope: only(cat)}, false, options{Scope: only(ann)}, report.KeptRestrictions{Scope: new(only(ann))}},
+		{"other people", Earlier{Scope: only(ann)}, options{Scope: only(cat)}, true, options{Scope: only(cat)}, report.KeptRestrictions{}},
 		{"other people, still nearby", Earlier{Scope: hidden.LimitTo(ann)}, options{Scope: only(cat)}, true,
-			options{Scope: hidden.LimitTo(cat)}, Kept{Scope: new(hidden.LimitTo(cat))}},
-		{"unlisted and nearby", Earlier{Scope: hidden}, options{}, false, options{Scope: hidden}, Kept{Scope: &hidden}},
-		{"a closed network", Earlier{IsRecorded: true, HeldBack: "club"}, options{}, false, options{HeldBack: "club"}, Kept{OtherNetwork: true}},
-		{"no record of the network", Earlier{}, options{HeldBack: "club"}, false, options{HeldBack: "club"}, Kept{}},
-		{"no end", Earlier{IsRecorded: true, Until: noon}, options{}, false, options{Term: report.Term{Until: noon}}, Kept{Until: noon}},
-		{"a typed end", Earlier{IsRecorded: true, Until: noon}, options{Term: report.Term{Until: night}}, false, options{Term: report.Term{Until: night}}, Kept{}},
-		{"more patterns", Earlier{IsRecorded: true, Exclude: []string{"a"}}, options{Exclude: []string{"b", "a"}}, false, options{Exclude: []string{"b", "a"}}, Kept{}},
+			options{Scope: hidden.LimitTo(cat)}, report.KeptRestrictions{Scope: new(hidden.LimitTo(cat))}},
+		{"unlisted and nearby", Earlier{Scope: hidden}, options{}, false, options{Scope: hidden}, report.KeptRestrictions{Scope: &hidden}},
+		{"a closed network", Earlier{IsRecorded: true, HeldBack: "club"}, options{}, false, options{HeldBack: "club"}, report.KeptRestrictions{OtherNetwork: true}},
+		{"no record of the network", Earlier{}, options{HeldBack: "club"}, false, options{HeldBack: "club"}, report.KeptRestrictions{}},
+		{"no end", Earlier{IsRecorded: true, Until: noon}, options{}, false, options{Term: report.Term{Until: noon}}, report.KeptRestrictions{Until: noon}},
+		{"a typed end", Earlier{IsRecorded: true, Until: noon}, options{Term: report.Term{Until: night}}, false, options{Term: report.Term{Until: night}}, report.KeptRestrictions{}},
+		{"more patterns", Earlier{IsRecorded: true, Exclude: []string{"a"}}, options{Exclude: []string{"b", "a"}}, false, options{Exclude: []string{"b", "a"}}, report.KeptRestrictions{}},
 		{"other patterns", Earlier{IsRecorded: true, Exclude: []string{"a", "b"}}, options{Exclude: []string{"c", "b"}}, false,
-			options{Exclude: []string{"a", "b", "c"}}, Kept{Exclude: []string{"a", "b"}}},
+			options{Exclude: []string{"a", "b", "c"}}, report.KeptRestrictions{Exclude: []string{"a", "b"}}},
 	} {
 		got, kept := KeepRestrictions(x.old, x.asked, x.mayReplacePeople)
 		if !reflect.DeepEqual(got, x.want) || !reflect.DeepEqual(kept, x.kept) {

@@ -185,7 +185,10 @@ func (ad *Adder) publishWithoutEntries(ctx context.Context, old catalog.Record, 
 		r := old
 		r.Share = part
 		complete(&r)
-		return ad.Publisher.Revise(old, r, lists, gone)
+		if err := ad.Publisher.Revise(old, r, lists, gone); err != nil {
+			return err
+		}
+		return ad.Catalog.RevokeVersions(old)
 	})
 }
 

@@ -150,7 +150,7 @@ func (ad *Adder) RestrictionOf(path string) (*report.Scope, error) {
 		return recorded, err
 	}
 	scope := ad.Access.PresentScope(r.Share)
-	scope.Bounds.Until = r.Term.Until
+	scope.Bounds = r.BoundsOfUser()
 	return &scope, nil
 }
 

@@ -193,7 +193,7 @@ func (ru *Rules) KeepRestriction(r catalog.Record) error {
 	r.Scope = ru.PresentScope(r.Share)
 	isClosed := ru.Node.InClosedNetwork() && !r.WasOpen && r.Scope.To == ""
 	if r.Own {
-		r.Scope.Bounds.Until = r.Term.Until
+		r.Scope.Bounds = r.BoundsOfUser()
 	}
 	if !r.Owner.IsZero() || (r.Scope.IsUnlimited() && !isClosed) {
 		return nil

@@ -47,3 +47,13 @@ func forEachLiveShare(tx *bbolt.Tx, visit func(Record) error) error {
 func rewriteShare(tx *bbolt.Tx, was, now Record) error {
 	return errors.Join(unindexAudiencesAndWords(tx, was), putShare(tx, now), indexAudiencesAndWords(tx, now))
 }
+
+// BoundsOfUser returns the bounds of r that count as a restriction of its path. Most shares have an area that no person has asked
+// for, so only that of the user's LAN-only share does.
+func (r Record) BoundsOfUser() report.Bounds {
+	bounds := report.Bounds{Until: r.Term.Until}
+	if r.Own && r.Scope.LANOnly {
+		bounds.Area.Networks = r.Area.Networks
+	}
+	return bounds
+}

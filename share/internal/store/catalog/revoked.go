@@ -70,6 +70,19 @@ func (c *Catalog) recordRemoval(tx *bbolt.Tx, was Record) error {
 	return c.recordSuccession(tx, was, Record{})
 }
 
+// RevokeVersions withdraws r and the earlier versions of its name, because the user has taken some of their files out of the share.
+func (c *Catalog) RevokeVersions(r Record) error {
+	if !r.Own || !r.Owner.IsZero() {
+		return nil
+	}
+
+	name := r.Name.Digest()
+	return c.updateBatched(func(tx *bbolt.Tx) error {
+		tx.OnCommit(c.Revocations.Ring)
+		return raiseSeq(tx, bucketRevoked, name[:], r.Seq)
+	})
+}
+
 // LastRevoked returns the sequence number up to which this peer has revoked its manifests of a name, or 0.
 func (c *Catalog) LastRevoked(name names.Name) (int64, error) {
 	digest := name.Digest()

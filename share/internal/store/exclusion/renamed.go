@@ -155,3 +155,13 @@ func (d *renamedDirs) listApplied() []catalog.Exclusion {
 	defer d.mu.Unlock()
 	return slices.Clone(d.applied)
 }
+
+// FindEarlierPath returns the path under which the exclusion of a directory was remembered before it was moved, or "".
+func FindEarlierPath(c *catalog.Catalog, dir string) string {
+	d := newRenamedDirs(c, Query{})
+	binding, ended := d.find(spelling.Real(dir))
+	for _, e := range slices.Concat(binding, ended) {
+		return e.Share
+	}
+	return ""
+}
