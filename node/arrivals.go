@@ -10,7 +10,13 @@ import (
 
 // WatchArrivals calls arrived for each connected peer, and then whenever a connection has been opened and the protocols of its
 // peer are known, until ctx ends. It may repeat a peer. The function arrived must return at once.
-func (n *Node) WatchArrivals(ctx context.Context, arrived func(peer.ID)) error {
+func (n *Node) WatchArrivals(ctx context.Context, arrived func(peer.ID)) (err error) {
+	ctx, end, err := n.life.Use(ctx)
+	if err != nil {
+		return err
+	}
+	defer end(&err)
+
 	sub, err := n.host.EventBus().Subscribe(new(event.EvtPeerIdentificationCompleted))
 	if err != nil {
 		return fmt.Errorf("watch connections: %w", err)

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
+	"unicode"
 
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -45,8 +45,17 @@ func cutSign(line string) (sign, rest string) {
 	return line[:len(line)-len(rest)], rest
 }
 
-// needlessEscape matches a line with a backslash before a letter or a digit.
-var needlessEscape = regexp.MustCompile(`^(?:[^\\]|\\.)*?\\[\pL\pN]`)
+// hasNeedlessEscape reports whether a line has a backslash before a letter or a digit.
+func hasNeedlessEscape(line string) bool {
+	isEscaped := false
+	for _, r := range line {
+		if isEscaped && (unicode.IsLetter(r) || unicode.IsDigit(r)) {
+			return true
+		}
+		isEscaped = r == '\\' && !isEscaped
+	}
+	return false
+}
 
 // isWindowsPath reports whether the backslashes in a line of an ignore file in dir separate folders, and escape nothing.
 func isWindowsPath(line, dir string) bool {
@@ -58,7 +67,7 @@ func isWindowsPath(line, dir string) bool {
 
 	info, err := os.Stat(filepath.Join(dir, filepath.FromSlash(first)))
 	followsFolder := first != "" && !strings.HasSuffix(first, "/") && err == nil && info.IsDir()
-	return (followsFolder && !strings.HasPrefix(after, " ")) || needlessEscape.MatchString(rest)
+	return (followsFolder && !strings.HasPrefix(after, " ")) || hasNeedlessEscape(rest)
 }
 
 // convertWindowsPath returns the line that means a path of Windows.
