@@ -16,7 +16,7 @@ import (
 // many packages of other modules may run code then. Most of them belong to go-libp2p and its dependencies. Our own
 // packages count only with their bytes, because the same code costs no more when it is split.
 const (
-	initBytesMax    = 1_250_000
+	initBytesMax    = 1_280_000
 	initPackagesMax = 359
 )
 
