@@ -75,7 +75,7 @@ func TestSharesRestInACafeUntilTheirUserAgrees(t *testing.T) {
 	ann := w.newUser(t, w.home, "10")
 	bob := w.newUser(t, w.home, "11")
 	eve := w.newUser(t, w.cafe, "12")
-	ann.typeLine(0, "for f in exit travels plain lan; do echo $f >$f.txt; done; p2pshare add --exit --lan-only exit.txt && p2pshare add --exit travels.txt")
+	ann.typeLine(0, "for f in exit travels plain lan; do echo $f >$f.txt; done; p2pshare add --exit --lan-only exit.txt && p2pshare add --exit travels.txt && p2pshare add --extend anywhere")
 	daemon := ann.Serve(t, "daemon")
 	ann.typeLine(0, "p2pshare add plain.txt 2>screen && p2pshare add --lan-only lan.txt && ! grep 'any network' screen")
 	bob.Serve(t, "daemon")

@@ -44,7 +44,8 @@ func TestRouterIsAskedOnlyAfterConsent(t *testing.T) {
 				}
 			}
 			lab.WriteRandom(t, filepath.Join(ann.Dir, "flyer.pdf"), 100, "flyer")
-			ann.Must(t, "add", "--exit", "flyer.pdf") // no screen ties it to a network
+			ann.Must(t, "add", "--exit", "flyer.pdf")
+			ann.Must(t, "add", "--extend", "anywhere")
 			ann.Serve(t, "daemon")
 			ann.AddFile(t, "holiday.jpg") // waits for the answer of a router that was asked
 			if c.asked {

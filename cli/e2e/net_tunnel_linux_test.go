@@ -102,7 +102,7 @@ func TestNoNeighborStoresTheNamesOfThisNetwork(t *testing.T) {
 	t.Parallel()
 	hosts := lab.NewNetwork(t).LAN(2)
 	ann, cat := newShellUser(t, hosts[0]), newShellUser(t, hosts[1])
-	ann.typeLine(0, "echo 1 >home-open; p2pshare add --exit home-open")
+	ann.typeLine(0, "echo 1 >home-open; p2pshare add --exit home-open && p2pshare add --extend anywhere")
 	cat.Serve(t, "daemon")
 	ann.Serve(t, "daemon")
 	cat.typeLine(0, "p2pshare get --no-serve home-open") // neighbors form a DHT once they are connected

@@ -95,10 +95,10 @@ func TestTerminalAddAndGetAreBrief(t *testing.T) {
 
 	get := startStyled(t, bob, "get", "annual")
 	get.Await(t, 0, regexp.MustCompile(`Download "annual report.pdf"\?`))
-	get.Write(t, "\n")
+	get.Write(t, "y\n")
 	checkScreen(t, get, `saved +annual report.pdf  300 KiB from "ann", every byte verified\n$`)
 	add.Write(t, "\x03")
-	checkScreen(t, add, `added .*\nget it .*\nreach   on this network, until Ctrl-C\n`)
+	checkScreen(t, add, `added .*\nget it .*\nreach   on this network, until Ctrl-C; what you have added earlier also returns`)
 	checkScreen(t, startStyled(t, bob, "trust", "ann", "--as", "anna"), `any device can pose as "ann"`, `trusted +12D3KooW\w{44} is anna`)
 }
 

@@ -1,6 +1,7 @@
 package household
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"os"
@@ -180,8 +181,10 @@ func (h *nestHandout) names(entry string) bool {
 	return strings.Contains(h.command.screen.String(), entry)
 }
 
-// allowNamedPrivateFiles bars what is private or was once excluded, unless the screen names it. A share has no private file.
+// allowNamedPrivateFiles bars what is private or was once excluded, unless the screen names it. A share has no private file, and
+// a share or a link has none that an ended exclusion or the ignore file above covers.
 func (n *nest) allowNamedPrivateFiles(h *nestHandout) {
+	isCopy := h.command.verb() == "send"
 	for c, name := range n.listFiles(h.folder) {
 		if n.private[c] {
 			delete(h.due, c)
@@ -191,8 +194,13 @@ func (n *nest) allowNamedPrivateFiles(h *nestHandout) {
 		for _, share := range n.shares {
 			if entry := share.excluded[c]; entry != "" && share.isEnded {
 				delete(h.due, c)
-				h.barred[c] = h.barred[c] || (!h.names(entry) && !n.showsWatchedShare(h))
+				h.barred[c] = h.barred[c] || !isCopy || !h.names(entry)
 			}
+		}
+
+		if n.ignores && path.Base(name) == ignoredName && (!isCopy || n.isInShare(h.folder)) {
+			delete(h.due, c)
+			h.barred[c] = h.barred[c] || !isCopy
 		}
 	}
 
@@ -201,6 +209,10 @@ func (n *nest) allowNamedPrivateFiles(h *nestHandout) {
 		maps.Copy(h.barred, share.barred)
 		maps.DeleteFunc(h.due, func(c content, _ bool) bool { return !share.due[c] })
 	}
+}
+
+func (n *nest) isInShare(folder string) bool {
+	return slices.ContainsFunc(n.open, func(h *nestHandout) bool { return h.command.verb() == "add" && isWithin(folder, h.folder) })
 }
 
 func (n *nest) findShare(folder string) *nestHandout {
@@ -220,11 +232,8 @@ func (n *nest) showsWatchedShare(h *nestHandout) bool {
 func (n *nest) add() { n.addFolder(n.chooseFolder()) }
 
 func (n *nest) addFolder(folder string) {
-	earlier := n.shares[folder]
-	share := &nestShare{excluded: map[content]string{}}
-	if earlier != nil && !earlier.isEnded {
-		share = earlier
-	}
+	share := cmp.Or(n.shares[folder], &nestShare{excluded: map[content]string{}})
+	share.isEnded = false
 
 	var flags []string
 	if n.happens(0.5) {
@@ -239,12 +248,7 @@ func (n *nest) addFolder(folder string) {
 	}
 
 	n.shares[folder] = share
-	n.shares["before"] = &nestShare{}
-	if earlier != nil && earlier.isEnded {
-		n.shares["before"] = earlier
-	}
 	h := n.typeFor(folder, "add", flags...)
-	delete(n.shares, "before")
 
 	replaced := n.findShare(folder)
 	n.open = slices.DeleteFunc(n.open, func(other *nestHandout) bool { return other == replaced })

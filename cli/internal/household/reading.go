@@ -55,6 +55,9 @@ func (k *checker) recordShare(c *command, a added) {
 	if a.link != "" {
 		p.words = append(p.words, a.link)
 	}
+	if earlier != nil && !(earlier.endsWithCommand && earlier.hasCommandEnded(c.typedAt)) { // adding again keeps the networks
+		p.terms.places = append(p.terms.places, earlier.terms.places...)
+	}
 	k.checkLeftOut(p, a.leftOut)
 	for _, left := range a.leftOut {
 		p.leaveOut(path.Join(root, left))

@@ -46,7 +46,7 @@ func TestRestrictionSurvivesARenameAndAnEdit(t *testing.T) {
 	tax := ann.Write(t, "docs/tax-final", []byte("corrected"))
 	ann.Write(t, "docs/bank-final/2026", []byte("2026"))
 	checkLeftOut(t, ann, dir, share.AddOptions{}, "bank-final", "tax-final")
-	ann.Add(t, tax, share.AddOptions{})
+	ann.Add(t, tax, share.AddOptions{DropRestrictions: true})
 	checkLeftOut(t, ann, dir, share.AddOptions{}, "bank-final")
 }
 

@@ -38,7 +38,7 @@ func TestAddTellsWhoMayHaveItNow(t *testing.T) {
 		{"docs/letter.txt", report.Scope{}, "and is now shared with everybody"},
 	} {
 		var warned []string
-		o := share.AddOptions{Scope: step.scope, Warn: func(s string) { warned = append(warned, s) }}
+		o := share.AddOptions{Scope: step.scope, DropRestrictions: true, Warn: func(s string) { warned = append(warned, s) }}
 		if _, err := p.Lib.Add(t.Context(), filepath.Join(p.Folder, filepath.FromSlash(step.path)), o); err != nil {
 			t.Fatal(err)
 		}
@@ -74,6 +74,7 @@ func TestAddTellsWhatItNoLongerLeavesOut(t *testing.T) {
 		{share.AddOptions{}, nil},
 	} {
 		var warned []string
+		step.options.DropRestrictions = true
 		step.options.Warn = func(line string) { warned = append(warned, line) }
 		librarytest.Add(t, l, dir, step.options)
 		if !slices.Equal(warned, step.want) {
