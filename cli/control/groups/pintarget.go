@@ -156,8 +156,8 @@ func (s *Server) resolvePinTarget(ctx context.Context, req PinRequest) (toPin, e
 		o.unverified = found[0].Unverified()
 	}
 
-	isChosen := namesPublisher || m.Publisher != "" || what.Prefix != ""
-	if o.unverified != "" && !isChosen && !slices.Contains(found[0].Publishers, s.cfg.Node.ID()) {
+	isOwn := slices.Contains(found[0].Publishers, s.cfg.Node.ID())
+	if o.unverified != "" && what.Prefix == "" && !isOwn {
 		return toPin{}, explainStrangersFile(req.What, found[0])
 	}
 	return o, nil
