@@ -39,7 +39,8 @@ func (l *Library) ReadEarlier(paths ...string) Earlier {
 }
 
 // Find returns the share whose restrictions belong to an absolute path. If that share has ended, or is a directory above the path,
-// the result has only a scope, and the area of a LAN-only one. place is the path under which the restrictions are recorded.
+// the result has only a scope, the area of a LAN-only one, and the end of that directory.
+// place is the path under which the restrictions are recorded.
 func (e Earlier) Find(path string) (old Share, place string) {
 	l := e.library
 	place = e.findPlaceOfRules(path)
@@ -58,6 +59,11 @@ func (e Earlier) Find(path string) (old Share, place string) {
 	old = Share{Scope: known.WithoutBounds()}
 	if known.LANOnly && known.Bounds.Area != report.AreaElsewhere {
 		old.Area = known.Bounds.Area
+	}
+
+	own, _ := l.adder.RestrictionOf(place)
+	if isPart := own == nil; isPart && time.Now().Before(known.Bounds.Until) {
+		old.Term.Until = known.Bounds.Until
 	}
 	return old, place
 }

@@ -297,6 +297,20 @@ func TestSeedersDropAFolderThatHasLostAFileToARule(t *testing.T) {
 	}
 }
 
+func TestPartEndsWithItsFolder(t *testing.T) {
+	tellStory(t, func(w *world) {
+		ann, bob := w.addServer("ann"), w.addDevice("bob", w.home)
+		w.savePictures(ann)
+		w.expect(ann, exitDone, "add pics --expire 1m")
+		w.expect(ann, exitDone, "add pics/2025", "2025 stays shared until")
+
+		time.Sleep(2 * time.Minute)
+		w.expect(bob, exitNotFound, "get 2025")
+		w.expect(ann, exitDone, "add pics/2025")
+		w.expect(bob, exitDone, "get 2025")
+	})
+}
+
 func TestEndedRulesFollowTheirFolder(t *testing.T) {
 	tellStory(t, func(w *world) {
 		ann, bob := w.addServer("ann"), w.addServer("bob")

@@ -11,7 +11,7 @@ import (
 // Earlier is how a path was shared so far.
 type Earlier struct {
 	Scope report.Scope
-	// IsRecorded is false if only Scope and Exclude are known, because the share has ended or is that of a directory above the path.
+	// IsRecorded is false if HeldBack is unknown, because the share has ended or is that of a directory above the path.
 	IsRecorded bool
 	HeldBack   report.Network
 	Until      time.Time
@@ -33,10 +33,7 @@ func KeepRestrictions(old Earlier, o Options, mayReplacePeople bool) (_ Options,
 		kept.Exclude = old.Exclude
 		o.Exclude = slices.Concat(old.Exclude, subtract(o.Exclude, old.Exclude))
 	}
-	if !old.IsRecorded {
-		return o, kept
-	}
-	if old.HeldBack != o.HeldBack {
+	if old.IsRecorded && old.HeldBack != o.HeldBack {
 		kept.OtherNetwork = true
 		o.HeldBack = old.HeldBack
 	}

@@ -19,6 +19,7 @@ import (
 // checkLeftOut adds a directory, and checks which entries it leaves out.
 func checkLeftOut(t *testing.T, p *librarytest.Peer, dir string, o share.AddOptions, want ...string) {
 	t.Helper()
+	o.DropRestrictions = true // those of the folder itself
 	var got []string
 	for _, problem := range p.Add(t, dir, o).Problems {
 		got = append(got, problem.Path)
