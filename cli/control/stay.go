@@ -210,10 +210,6 @@ func isPassingOn(req *StayRequest) bool { return req.PassesOn }
 // handOverShares keeps the shares of the running commands for the daemon that replaces this peer, so that their downloads meet no
 // gap. Each command also asks that daemon itself. If it finds a temporary peer instead, its shares end with it again.
 func (s *Server) handOverShares(commands []string) {
-	if s.cfg.HasRestrictingFlags { // each command must first check that the daemon obeys them
-		return
-	}
-
 	for _, command := range commands {
 		if err := s.cfg.Library.KeepCommand(command, true); err != nil {
 			s.cfg.Log.Warn("handing shares over to the daemon failed", "err", err)

@@ -45,11 +45,6 @@ func listensOnlyOnLoopback(addrs []ma.Multiaddr) bool {
 	return len(addrs) > 0 && !slices.ContainsFunc(addrs, func(a ma.Multiaddr) bool { return !manet.IsIPLoopback(a) })
 }
 
-// HasRestrictingFlags reports whether the command has a flag or a variable that keeps something private.
-func (s *Settings) HasRestrictingFlags() bool {
-	return slices.ContainsFunc(settingTable, func(row setting) bool { return s.isRestrictingFlag(row.key) })
-}
-
 // CheckRestrictingFlags returns an error if a running peer would not obey a flag that keeps something private. ignored is a result of
 // ListIgnoredSettings.
 func (s *Settings) CheckRestrictingFlags(ignored []string, running PeerSettings, pid int, temporary bool) error {

@@ -126,8 +126,8 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 	p.Control, err = control.Listen(control.Config{
 		Home: s.Home, Node: p.Node, Library: p.Library, Coord: p.Coord, Sealed: p.Sealed, Aliases: p.Aliases,
 		Service: need.service, Temporary: !need.stays, PrepareStop: s.PrepareStop,
-		HasRestrictingFlags: s.HasRestrictingFlags(), SharesGoFar: s.SharesGoFar(),
-		TCP: serving, API: s.API, Hosts: s.APIHosts, Token: token,
+		SharesGoFar: s.SharesGoFar(),
+		TCP:         serving, API: s.API, Hosts: s.APIHosts, Token: token,
 		Metrics: gatherer, MetricsAddr: metricsAddr, Pprof: s.Pprof,
 		Values: s.DescribeForPeer(need.stays), Settings: store, TryNetwork: store.tryNetwork, RestoreSealed: store.restoreSealed,
 		Peers: s.Peers, Bootstrap: s.Values["bootstrap"].Texts,
