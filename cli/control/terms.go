@@ -50,7 +50,7 @@ const (
 const (
 	KindNameTaken     = "name_taken"      // see AddTerms.RefuseTakenName
 	KindNotServedHere = "not_served_here" // see AddTerms.ExtendHere
-	KindStaysPrivate  = "stays_private"   // with the restrictions that it keeps, nobody else could get the path
+	KindStaysPrivate  = "stays_private"   // the path would stay restricted to this device
 )
 
 func checkCommand(id string) error {
@@ -142,7 +142,7 @@ func (s *Server) applyTerms(t checkedTerms, path string, o share.AddOptions) (_ 
 }
 
 // keepRestrictions returns o with the restrictions of old that it lacks, and describes them. It refuses the request if that asks for
-// a refusal, or if nobody else could get the result.
+// a refusal, or if the share would be for this device only.
 func (s *Server) keepRestrictions(t checkedTerms, old share.Share, place string, o share.AddOptions) (_ share.AddOptions, kept string, _ error) {
 	library := s.cfg.Library
 	if t.AddsPeople && o.Scope.To != "" {

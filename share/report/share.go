@@ -75,11 +75,16 @@ func Both(a, b *Scope) *Scope {
 // Wider reports whether c gives any peer more access than the scope old does.
 func (c Scope) Wider(old Scope) bool {
 	includesMore := old.To != "" && (c.To == "" || slices.ContainsFunc(c.People(), func(p peer.ID) bool { return !old.Includes(p) }))
-	isEasierToFind := c.To == "" && ((old.Unlisted && !c.Unlisted) || (old.ByID && !c.ByID) || (old.HidesName() && !c.HidesName()))
+
+	becomesListed := old.Unlisted && !c.Unlisted
+	needsNoID := old.ByID && !c.ByID
+	opensByName := old.HidesName() && !c.HidesName()
+	isEasierToFind := c.To == "" && (becomesListed || needsNoID || opensByName)
+
 	return includesMore || isEasierToFind || (old.LANOnly && !c.LANOnly)
 }
 
-// HidesName reports whether the name alone finds nothing. People who were chosen one by one need no link.
+// HidesName reports whether a peer needs the content ID or the link to find the share. The peers in To need no link.
 func (c Scope) HidesName() bool { return c.ByID || (c.ByLink && c.To == "") }
 
 // Allows reports whether the peer p may download the share over a connection of the kind via.

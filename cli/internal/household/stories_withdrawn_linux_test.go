@@ -11,7 +11,7 @@ const withdrawalTakes = 3 * time.Second
 // slipKinds has the path of the one file, for a share that is a file and for one that is a folder.
 var slipKinds = map[string]string{"file": "slip", "folder": "slip/may"}
 
-// seeding is a share of ann that bob has downloaded, with a stranger who has not.
+// seeding has three devices: ann publishes a share, bob seeds it, and cat is a stranger.
 type seeding struct {
 	*world
 	ann, bob, cat *device

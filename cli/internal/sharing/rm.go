@@ -31,7 +31,7 @@ its offers. A shared folder around the path keeps it, and is named.
 
 Devices that only seed their download stop passing it on, in any version: within
 seconds if they are connected to this device, and otherwise when they next meet it.
-Pins go on, and so does the share of somebody who has added their own copy.`,
+Pins stay. If another person has added their own copy, that share also stays.`,
 		Example: `  p2pshare rm talk.mp4  # by its name
   p2pshare rm ~/papers  # by its path
   p2pshare rm --all     # all shares`,
