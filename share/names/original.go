@@ -17,6 +17,7 @@ type Original struct {
 	Modified time.Time   // of a file, in UTC
 	Attrs    content.ID  // of a directory: ID of the list with the times and modes of its files
 	Hidden   bool        // of a directory: its hidden files were included
+	HasGaps  bool        // the attributes of a directory list gaps, or a file changed while it was read; see report.PinGap
 
 	LinkedSize int64 // of a directory: the part of its size that repeats files behind symbolic links
 }
@@ -30,14 +31,18 @@ const (
 	originalFileFormat = "%o %d.%09d"
 	originalHidden     = "hidden"
 	originalLinked     = " linked="
+	originalGaps       = " gaps"
 )
 
 // String returns "MODE SECONDS.NANOSECONDS" for a file, "ID" or "ID hidden" for a directory, and "" for the zero value. A
-// directory with links also has "linked=BYTES" at the end.
+// directory with links also has "linked=BYTES" at the end. The word "gaps" comes last. A group stores at most 106 bytes.
 func (o Original) String() string {
 	switch {
 	case o == Original{}:
 		return ""
+	case o.HasGaps:
+		o.HasGaps = false
+		return o.String() + originalGaps
 	case o.LinkedSize > 0:
 		return Original{Attrs: o.Attrs, Hidden: o.Hidden}.String() + originalLinked + strconv.FormatInt(o.LinkedSize, 10)
 	case o.Hidden:
@@ -51,8 +56,9 @@ func (o Original) String() string {
 // ParseOriginal reads what String returns, and ignores further words. Any other text means unknown.
 func ParseOriginal(text string) Original {
 	first, rest, _ := strings.Cut(text, " ")
+	hasGaps := strings.Contains(text, originalGaps)
 	if id, err := content.Parse(first); err == nil {
-		o := Original{Attrs: id, Hidden: strings.HasPrefix(rest, originalHidden)}
+		o := Original{Attrs: id, Hidden: strings.HasPrefix(rest, originalHidden), HasGaps: hasGaps}
 		if _, linked, ok := strings.Cut(text, originalLinked); ok {
 			fmt.Sscan(linked, &o.LinkedSize) // after an error it is unknown
 		}
@@ -63,5 +69,5 @@ func ParseOriginal(text string) Original {
 	if _, err := fmt.Sscanf(text, originalFileFormat, &mode, &seconds, &nanoseconds); err != nil {
 		return Original{}
 	}
-	return Original{Mode: fs.FileMode(mode).Perm(), Modified: time.Unix(seconds, nanoseconds).UTC()}
+	return Original{Mode: fs.FileMode(mode).Perm(), Modified: time.Unix(seconds, nanoseconds).UTC(), HasGaps: hasGaps}
 }

@@ -69,7 +69,7 @@ func AttrsOfSingleFile(mtime int64, private, executable bool) Attrs {
 //
 // Some files may have no line. A line whose path is not in the listing is ignored, unless it describes a
 // directory (see DirAttrs). The line of a directory has no time, only the mode with which to create the directory.
-// The lines below AttrsRoot describe symbolic links; see package symlinks.
+// The lines below AttrsRoot describe symbolic links; see package symlinks. Package gaps has further such lines.
 
 // AttrsRoot is the path that stands for the shared directory itself in its attributes. No listing can contain
 // this name.
