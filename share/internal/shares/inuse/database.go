@@ -2,11 +2,9 @@ package inuse
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"io"
 	"io/fs"
-	"maps"
 	"os"
 	"path"
 	"slices"
@@ -106,62 +104,39 @@ func CheckDatabaseLog(root *os.Root, log string) error {
 	if _, err := root.Lstat(database); err != nil {
 		return newInUseError("entry.orphaned_log", "%s is left from another database, and would damage this one; move it away", path.Base(log))
 	}
+	return newUnmergedError(log)
+}
+
+func newUnmergedError(log string) error {
 	return newInUseError("entry.database_log", "some of its changes are in %s; open the database with its program, and close it", path.Base(log))
 }
 
 // isCheckpointed reports whether a database has all that was committed to its write-ahead log. If in doubt, it returns false.
 func isCheckpointed(root *os.Root, database string) bool {
-	log, _, err := OpenFile(root, database+walSuffix)
+	log, info, err := OpenFile(root, database+walSuffix)
 	if err != nil {
 		return false
 	}
 	defer log.Close()
-	pageSize, pages, ok := listCommittedPages(log)
-	if !ok || len(pages) == 0 {
-		return ok
+	committed, err := listCommittedPages(io.NewSectionReader(log, 0, info.Size()), false) // a torn frame counts as a change
+	if err != nil || len(committed.offsets) == 0 {
+		return err == nil
 	}
 	file, _, err := OpenFile(root, database)
 	if err != nil {
 		return false
 	}
 	defer file.Close()
-	logged := make([]byte, pageSize)
-	stored := make([]byte, pageSize)
-	for number, offset := range pages {
+	logged := make([]byte, committed.pageSize)
+	stored := make([]byte, committed.pageSize)
+	for number, offset := range committed.offsets {
 		_, errLogged := log.ReadAt(logged, offset)
-		_, errStored := file.ReadAt(stored, (number-1)*pageSize)
+		_, errStored := file.ReadAt(stored, (number-1)*committed.pageSize)
 		if errLogged != nil || errStored != nil || !bytes.Equal(logged, stored) {
 			return false
 		}
 	}
 	return true
-}
-
-// listCommittedPages returns the offset of the last committed version of each page in a write-ahead log, by the number of the page.
-// It does not verify checksums, so a torn frame counts as a change.
-func listCommittedPages(log io.ReaderAt) (pageSize int64, pages map[int64]int64, ok bool) {
-	var header [32]byte // magic, version, page size, sequence number, salt (8 bytes), checksum
-	var frame [24]byte  // page number, number of pages in the database if this frame commits, salt, checksum
-	_, err := log.ReadAt(header[:], 0)
-	pageSize = int64(binary.BigEndian.Uint32(header[8:]))
-	if err != nil || !slices.Contains(logMagics[walSuffix], string(header[:4])) || pageSize < pageSizeMin || pageSize > pageSizeMax {
-		return 0, nil, false
-	}
-	pages = map[int64]int64{}
-	pending := map[int64]int64{}
-	count := int64(0)
-	for offset := int64(len(header)); ; offset += int64(len(frame)) + pageSize {
-		if _, err := log.ReadAt(frame[:], offset); err != nil || !bytes.Equal(frame[8:16], header[16:24]) {
-			maps.DeleteFunc(pages, func(number, _ int64) bool { return number > count })
-			return pageSize, pages, err == nil || err == io.EOF
-		}
-		pending[int64(binary.BigEndian.Uint32(frame[:]))] = offset + int64(len(frame))
-		if commits := int64(binary.BigEndian.Uint32(frame[4:])); commits > 0 {
-			maps.Copy(pages, pending)
-			pending = map[int64]int64{}
-			count = commits
-		}
-	}
 }
 
 // RemoveDatabaseLogs removes the logs of a database that has passed CheckDatabaseLogs. Otherwise SQLite would write the pages of a

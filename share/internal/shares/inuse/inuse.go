@@ -1,6 +1,7 @@
 // Package inuse finds out whether a file of a synced, followed or watched folder must wait, because a program is using it. It looks for writers, for
 // the lock files of office programs, for the logs of SQLite (database.go), and for files that are still growing (growing.go).
 // reader.go hashes the files that pass these checks, and fsync.go waits for those that a program has just written.
+// database_copy.go copies a database that is in use, with the decoders in database_logs.go.
 //
 // A path that is called local is relative to the folder, and has '/' between its names.
 package inuse
