@@ -158,6 +158,11 @@ func (pn *Pinner) RefuseIfNameSealed(ctx context.Context, g Known, what string) 
 	return pn.pins.RefuseIfNameSealed(ctx, g, what)
 }
 
+// ListEarlier is share.Backup.Earlier for a path that is pinned under a name, which may be that of a sealed directory.
+func (c *Coord) ListEarlier(ctx context.Context, g Known, name share.Name, path string) []share.Indexed {
+	return c.pinner.pins.ListEarlier(ctx, g.ID, name, path)
+}
+
 // ListLeftOut yields the local name of a group and an absolute path for the first files that were left out of each pin, because
 // they kept changing.
 func (pn *Pinner) ListLeftOut(yield func(group, path string) bool) { pn.pins.ListLeftOut(yield) }

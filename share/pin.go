@@ -22,7 +22,7 @@ import (
 func (l *Library) findDownloadToPin(ctx context.Context, q add.Request) (r catalog.Record, ok bool) {
 	r, _, _ = l.catalog.ByPath(l.catalog.PathOfShare(q.Path)) // after any error, the directory is read like others
 	isOpenDownload := !r.Own && r.Kind == KindDir && access.IsPublic(r)
-	if q.Owner.Kind != report.OwnerPin || !isOpenDownload || len(q.Exclude) > 0 {
+	if q.Owner.Kind != report.OwnerPin || !isOpenDownload || len(q.Exclude)+len(q.Backup.Busy) > 0 {
 		return r, false
 	}
 	name, err := names.ParseName(filepath.Base(q.Path))
@@ -55,8 +55,13 @@ type Original = names.Original
 
 // OriginalOf returns the modes and times of a share for its pin, or the zero value if they are unknown.
 func (l *Library) OriginalOf(s Share) Original {
+	r, _ := RecordsOf(l).load(s.Owner, s.Path) // zero after an error
 	if s.Kind == KindDir {
-		return Original{Attrs: s.Attrs, LinkedSize: s.LinkedSize, Hidden: RecordsOf(l).OptionsOf(s).Hidden}
+		hasGaps := r.Patched != nil && r.Patched.HasGaps
+		return Original{Attrs: s.Attrs, LinkedSize: s.LinkedSize, Hidden: RecordsOf(l).OptionsOf(s).Hidden, HasGaps: hasGaps}
+	}
+	if r.Patched != nil {
+		return names.ParseOriginal(r.Patched.Original)
 	}
 	info, err := os.Stat(s.Path)
 	if err != nil {

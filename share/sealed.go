@@ -8,6 +8,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/internal/lookup/reader"
+	"github.com/p2pshare/p2pshare/share/internal/shares/backup"
 	"github.com/p2pshare/p2pshare/share/internal/shares/sealing"
 	"github.com/p2pshare/p2pshare/share/report"
 	"github.com/p2pshare/p2pshare/share/seal"
@@ -26,10 +27,11 @@ func MeantOf(e Indexed) Meant { return reader.ResolvedFromIndex(e) }
 // SealForPin encrypts the file or directory at path, and writes the sealed data to w. It begins again if a file changes, so w must
 // be io.Discard or an empty file. The fields Made and Readers of the head are not set. progress may be nil.
 //
-// It leaves out the same files as a share of the directory, or as Library.Add by default. It also leaves out the entries that keep
-// changing, and those that are restricted and not for all of the readers. This peer may read everything. problems lists the first
-// files that can't be read, and count is the number of all.
-func (l *Library) SealForPin(ctx context.Context, path string, includeHidden bool, readers []peer.ID, w io.Writer, progress func(report.Progress)) (h seal.Head, problems []report.Problem, count int64, err error) {
+// It leaves out the same files as a share of the directory, or as Library.Add by default. It also leaves out the entries that are
+// restricted and not for all of the readers. This peer may read everything. b, which may be nil, says what stands in for the files
+// that can't be read, and gets those that are found busy. problems lists the first files that the version does not have as they
+// are, and count is the number of all.
+func (l *Library) SealForPin(ctx context.Context, path string, includeHidden bool, readers []peer.ID, b *Backup, w io.Writer, progress func(report.Progress)) (h seal.Head, problems []report.Problem, count int64, err error) {
 	err = callIfOpen(l, func() error {
 		chosen, err := sealing.Selection{Hidden: includeHidden}.AddOptionsOfShare(l.access, path)
 		if err != nil {
@@ -39,7 +41,7 @@ func (l *Library) SealForPin(ctx context.Context, path string, includeHidden boo
 		if err != nil {
 			return err
 		}
-		head, left, err := sealing.SealWithRetries(ctx, path, chosen, w, progress)
+		head, left, err := sealing.SealForPin(ctx, l.adder.Backups, (*backup.Options)(b), path, chosen, w, progress)
 		if err == nil {
 			h = head
 			problems = left.First

@@ -78,6 +78,14 @@ func (s *Source) AttrsIDs() (ids []content.ID) {
 	return slices.DeleteFunc(ids, content.ID.IsZero)
 }
 
+// HasGaps reports whether the content has gaps under one of its names. s may be nil.
+func (s *Source) HasGaps() bool {
+	return slices.ContainsFunc(s.listEntries(), func(entry string) bool {
+		_, text := cutOriginal(entry)
+		return names.ParseOriginal(text).HasGaps
+	})
+}
+
 // SizeWithLinks returns the size of a pin with this source, without the files that repeat behind symbolic links. s may be nil.
 func (s *Source) SizeWithLinks(size int64) int64 {
 	for _, entry := range s.listEntries() {

@@ -149,9 +149,10 @@ func (x *Index) prepareSealedVersion(ctx context.Context, group coord.Known, o S
 	}
 	o.Hidden = o.Hidden || chosen.Hidden || pinned.head.Original.Hidden
 	readers := x.chooseReaders(o.Readers, chosen)
+	backup := &share.Backup{Earlier: func(ctx context.Context) []share.Indexed { return x.cfg.Coord.ListEarlier(ctx, group, s.Pin, o.Path) }}
 	var plain seal.Head
 	if pinned.known || left.known {
-		now, problems, count, err := x.cfg.Library.SealForPin(ctx, o.Path, o.Hidden, readers, io.Discard, o.Progress)
+		now, problems, count, err := x.cfg.Library.SealForPin(ctx, o.Path, o.Hidden, readers, backup, io.Discard, o.Progress)
 		if err != nil {
 			return err
 		}
@@ -188,14 +189,14 @@ func (x *Index) prepareSealedVersion(ctx context.Context, group coord.Known, o S
 		err = x.downloadSealedData(ctx, s.Pinned, s.Dir)
 	default:
 		err = writeSealedData(s.Dir, func(w io.Writer) (err error) {
-			s.Head, s.Problem, s.LeftOut, err = x.cfg.Library.SealForPin(ctx, o.Path, o.Hidden, readers, w, o.Progress)
+			s.Head, s.Problem, s.LeftOut, err = x.cfg.Library.SealForPin(ctx, o.Path, o.Hidden, readers, backup, w, o.Progress)
 			return err
 		})
 	}
 	if err != nil {
 		return err
 	}
-	if plain.Kind == share.KindFile {
+	if plain.Kind == share.KindFile && plain.ID == s.Head.ID {
 		s.Head.Original = plain.Original
 	}
 	if plain.Kind == share.KindDir && o.Hidden { // reused data may be from before this choice

@@ -108,6 +108,8 @@ type Problem struct {
 	Key     string `json:"key,omitempty"`     // key of Why, for programs that show their own messages
 	Kept    bool   `json:"kept,omitempty"`    // true: the earlier version of the file is still shared
 	Pattern bool   `json:"pattern,omitempty"` // true: Path is not a file, but a pattern in an ignore file that matches nothing
+	// Only for a pin: carried if it has an earlier version of the file, changed if it has one that may be damaged. Left out: it lacks the file.
+	Gap GapKind `json:"gap,omitempty"`
 }
 
 const keyDamagedListing = "entry.damaged_listing"
@@ -127,6 +129,10 @@ func (p Problem) String() string {
 		return p.Why + ": add the folder again"
 	case p.Pattern:
 		return p.Path + ": " + p.Why
+	case p.Gap == GapCarried:
+		return fmt.Sprintf("%s is carried over from an earlier version: %s", p.Path, p.Why)
+	case p.Gap == GapChanged:
+		return fmt.Sprintf("%s is pinned, but may be damaged: %s", p.Path, p.Why)
 	case p.Kept:
 		return fmt.Sprintf("%s was not updated, so the previously shared version stays: %s", p.Path, p.Why)
 	}

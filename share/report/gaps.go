@@ -22,7 +22,9 @@ type PinGap struct {
 }
 
 // Concerns reports whether the gap is at, inside or above a path of the pinned folder. The empty path is the whole folder.
-func (g PinGap) Concerns(p names.Path) bool { return isAtOrInside(g.Path, p) || isAtOrInside(p, g.Path) }
+func (g PinGap) Concerns(p names.Path) bool {
+	return isAtOrInside(g.Path, p) || isAtOrInside(p, g.Path)
+}
 
 func isAtOrInside(p, dir names.Path) bool {
 	return dir == "" || strings.HasPrefix(string(p)+"/", string(dir)+"/")

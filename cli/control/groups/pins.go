@@ -82,8 +82,8 @@ type Pinned struct {
 	// Absolute path of the shared file or directory if it was edited while the replicas were created. The
 	// replicas have the earlier version.
 	Edited  string `json:"edited,omitempty"`
-	LeftOut int64  `json:"left_out,omitempty"` // number of files in the local directory that could not be shared, and are missing from the replicas
-	// the first 20 of the files that are missing from the replicas
+	LeftOut int64  `json:"left_out,omitempty"` // number of local files that the replicas lack, or have in an earlier or unfinished version
+	// the first 20 of these files
 	Problems []share.Problem `json:"problems,omitempty"`
 	// the first 20 hidden or ignored entries of the local directory, which are missing from the replicas as well
 	Omitted []string  `json:"omitted,omitempty"`

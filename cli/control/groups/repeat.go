@@ -121,9 +121,9 @@ func listRunWarnings(done *Pinned) (warnings []string) {
 		unread = done.Sealed.Problems
 	}
 	if unread.Count > 0 {
-		text := "files are left out"
+		text := "files are not pinned as they are"
 		if len(unread.First) > 0 {
-			text = fmt.Sprintf("%s (%d), such as %s", text, unread.Count, unread.First[0])
+			text = fmt.Sprintf("%s (%d): %s", text, unread.Count, unread.First[0])
 		}
 		warnings = append(warnings, fault.OneLine(text))
 	}

@@ -62,7 +62,7 @@ var (
 		text:   "an earlier version of {cause} is damaged, and no member that is online has all of it",
 		remedy: "p2pshare pins NAME shows which; start a member that has it, or get the files that you need and then run p2pshare unpin NAME#ID"})
 	PinLacksFile = declare(Kind{area: AreaGroup, key: "group.pin_lacks_file", weight: api.Warn,
-		text:   "{path} is in no copy of its folder, because it keeps changing",
+		text:   "{path} keeps changing, so the copies have only an earlier or unfinished version of it",
 		remedy: "close the program that writes it; it is pinned when it has not changed for a minute"})
 	PinsUnknown = declare(Kind{area: AreaGroup, key: "group.pins_unknown", weight: api.Warn,
 		text:   "the leader does not answer, so the state of the pins is unknown",

@@ -293,10 +293,13 @@ func listUnreadable(d *groups.Pinned) api.Problems {
 	return api.Problems{First: d.Problems, Count: d.LeftOut}
 }
 
-// reportUnreadable makes the command fail like add if files were left out.
+// reportUnreadable makes the command fail like add if files were left out, carried over or marked.
 func reportUnreadable(con *console.Console, use *connect.Session, d *groups.Pinned) {
 	if problems := listUnreadable(d); problems.Count > 0 {
-		const advice = "the other files are pinned; when that is solved, pin it again with --replace"
+		advice := "when that is solved, pin it again with --replace"
+		if d.Kind == share.KindDir && (d.Sealed == nil || d.Sealed.Kind == share.KindDir) {
+			advice = "the other files are pinned; " + advice
+		}
 		con.ReportPartialUpTo(share.ProblemsMax, share.Escape(d.Path), problems, advice, use.Settings.PartialOK)
 	}
 }

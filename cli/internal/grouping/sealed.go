@@ -222,7 +222,7 @@ func printSealed(con *console.Console, d *groups.Sealed) {
 		con.PrintNote("no longer a reader: %s", p)
 	}
 	if d.Sealed.Count > 0 {
-		con.PrintWarning("in no copy: %s", human.Problems(d.Sealed.Problems, human.ProblemsShown))
+		con.PrintWarning("%s", human.Problems(d.Sealed.Problems, human.ProblemsShown))
 	}
 	if d.Sealed.Ungranted != "" {
 		con.PrintWarning("the recovery phrase can't restore it yet; an admin of the group has to run p2pshare group grant %s reader", d.Sealed.Ungranted)

@@ -52,10 +52,7 @@ func describeEarlier(v report.Version, current version) version {
 // openVersion returns the files of a version as the user sees them, so it opens a sealed one.
 func (pn *Pinner) openVersion(ctx context.Context, v version) (share.Indexed, error) {
 	e := share.Indexed{Name: v.Name, ID: v.ID, Kind: share.Kind(cmp.Or(v.Kind, report.KindFile).String()), Size: v.Size}
-	if e.Kind == share.KindFile {
-		return e, nil
-	}
-	if len(v.sources) == 0 {
+	if len(v.sources) == 0 && e.Kind != share.KindFile {
 		return e, share.ErrNotFound
 	}
 	for _, source := range slices.DeleteFunc(slices.Clone(v.sources), pn.isSelf) {
@@ -63,7 +60,7 @@ func (pn *Pinner) openVersion(ctx context.Context, v version) (share.Indexed, er
 			e.Holders = append(e.Holders, peer.AddrInfo{ID: id})
 		}
 	}
-	if !IsSealed(string(v.Name)) || pn.cfg.Sealed == nil {
+	if e.Kind == share.KindFile || !IsSealed(string(v.Name)) || pn.cfg.Sealed == nil {
 		return e, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, listingWait)

@@ -2,9 +2,7 @@ package pinning
 
 import (
 	"maps"
-	"regexp"
 	"slices"
-	"sync"
 
 	"github.com/p2pshare/p2pshare/coord/internal/replica"
 	"github.com/p2pshare/p2pshare/coord/report"
@@ -47,7 +45,7 @@ func HasCopyElsewhere(p report.Pin, self report.Peer) bool {
 }
 
 const (
-	restlessAfter = 2  // a file that has changed before so many renewals is left out of the next one
+	restlessAfter = 2  // a file that has changed before so many renewals counts as busy in the next one
 	renewalsMax   = 20 // each one adds a version to the group's log
 )
 
@@ -57,11 +55,11 @@ type Renewals struct {
 	changes map[share.Path]int // a single file has the empty path
 }
 
-// ResumeRenewals returns the renewals of a share that has the patterns of Exclude.
-func ResumeRenewals(exclude []string) Renewals {
+// ResumeRenewals returns the renewals of a record that was made with these results of ListRestless.
+func ResumeRenewals(restless []share.Path) Renewals {
 	r := Renewals{changes: map[share.Path]int{}}
-	for _, pattern := range exclude {
-		r.changes[share.Path(patternSyntax().ReplaceAllString(pattern, "$1"))] = restlessAfter
+	for _, path := range restless {
+		r.changes[path] = restlessAfter
 	}
 	return r
 }
@@ -76,32 +74,19 @@ func (r Renewals) After(changed []share.Path) Renewals {
 	return Renewals{r.count + 1, changes}
 }
 
-// Forgive returns renewals that leave out no file.
+// Forgive returns renewals in which no file counts as busy.
 func (r Renewals) Forgive() Renewals { return Renewals{count: r.count} }
 
-// IsHopeless reports whether to give up. A single file can't be left out of its pin.
-func (r Renewals) IsHopeless() bool { return r.count >= renewalsMax || r.changes[""] > restlessAfter }
+// IsHopeless reports whether to give up.
+func (r Renewals) IsHopeless() bool { return r.count >= renewalsMax }
 
-// ListRestless returns the files of a directory that the next renewal leaves out, sorted.
+// ListRestless returns the files that count as busy in the next renewal, sorted.
 func (r Renewals) ListRestless() (paths []share.Path) {
 	for path, n := range r.changes {
-		if path != "" && n >= restlessAfter {
+		if n >= restlessAfter {
 			paths = append(paths, path)
 		}
 	}
 	slices.Sort(paths)
 	return paths
-}
-
-var (
-	specialInPattern = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[*?[\\ ]`) })
-	patternSyntax    = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^/|\\(.)`) })
-)
-
-// Exclude returns patterns for share.AddOptions.Exclude that match exactly these files.
-func Exclude(paths []share.Path) (patterns []string) {
-	for _, path := range paths {
-		patterns = append(patterns, "/"+specialInPattern().ReplaceAllString(string(path), `\$0`))
-	}
-	return patterns
 }

@@ -34,7 +34,7 @@ func TestJudgeDuty(t *testing.T) {
 func TestOnlyAFileThatChangesAgainIsLeftOut(t *testing.T) {
 	want := []share.Path{"db/a [1]*.log"}
 	r := Renewals{}.After([]share.Path{"thesis", want[0]}).After(want)
-	for _, r := range []Renewals{r, ResumeRenewals(Exclude(want))} {
+	for _, r := range []Renewals{r, ResumeRenewals(want)} {
 		if got := r.ListRestless(); !slices.Equal(got, want) || r.IsHopeless() {
 			t.Errorf("ListRestless = %q, want %q", got, want)
 		}
@@ -42,7 +42,7 @@ func TestOnlyAFileThatChangesAgainIsLeftOut(t *testing.T) {
 }
 
 func TestRenewalsEnd(t *testing.T) {
-	for changed, want := range map[share.Path]int{"": restlessAfter + 1, "in/a/folder": renewalsMax} {
+	for changed, want := range map[share.Path]int{"": renewalsMax, "in/a/folder": renewalsMax} {
 		var r Renewals
 		for range want - 1 {
 			r = r.After([]share.Path{changed})

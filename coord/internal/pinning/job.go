@@ -150,6 +150,7 @@ func (pn *Pinner) recordAndPin(ctx context.Context, g report.Known, job *Job) er
 		}
 	}
 
+	order.Adopt = order.Adopt && !here.isPatched // the user's files are not this version
 	if order.Adopt {
 		pn.groups.WillAdopt(o.ID)
 	}

@@ -25,7 +25,7 @@ type Order struct {
 	// These fields are set if this peer pins the new state of changed files.
 	renewedName  share.Name
 	renewedIndex report.Expect // log index of the version that is renewed
-	leftOut      []share.Path  // files of the directory that keep changing
+	busy         []share.Path  // files that keep changing
 }
 
 // seenIndex returns the argument seen of PinName.

@@ -21,6 +21,8 @@ type originalChecks struct {
 	copies       []report.Peer  // members with a verified replica
 	hasSettled   bool
 	isUncompared bool
+
+	hasOpenDatabase bool
 }
 
 // recordVerdict completes the answer after all checks.
@@ -37,24 +39,27 @@ func (job *Job) recordVerdict(ctx context.Context) {
 
 func (job *Job) listFacts() Facts {
 	f := Facts{
-		Path:         job.Path,
-		Replaces:     job.order.Replace,
-		Verified:     job.Verified,
-		Wanted:       job.Wanted,
-		Proved:       job.checks.proved,
-		HasNoHolder:  job.State != "" && len(job.Holders) == 0, // without a state, the group has not answered
-		HasSettled:   job.checks.hasSettled,
-		Remedy:       job.remedy,
-		Expires:      job.Expires,
-		WasEdited:    job.Edited != "",
-		IsUncompared: job.checks.isUncompared,
-		LacksFiles:   len(job.Omitted) > 0 || job.LeftOut > 0,
+		Path:            job.Path,
+		IsFile:          job.Kind == share.KindFile,
+		Replaces:        job.order.Replace,
+		Verified:        job.Verified,
+		Wanted:          job.Wanted,
+		Proved:          job.checks.proved,
+		HasNoHolder:     job.State != "" && len(job.Holders) == 0, // without a state, the group has not answered
+		HasSettled:      job.checks.hasSettled,
+		Remedy:          job.remedy,
+		Expires:         job.Expires,
+		WasEdited:       job.Edited != "",
+		IsUncompared:    job.checks.isUncompared,
+		HasOpenDatabase: job.checks.hasOpenDatabase,
+		LacksFiles:      len(job.Omitted) > 0 || job.LeftOut > 0,
 	}
 	if job.Edited != "" {
 		f.Path = job.Edited
 	}
 	if job.order.Sealed != nil {
 		f.IsSealed = true
+		f.IsFile = job.order.Sealed.Head.Kind == share.KindFile
 		f.LacksFiles = f.LacksFiles || job.order.Sealed.LeftOut > 0
 		f.CannotRestore = job.order.Sealed.CannotRestore
 	}
@@ -77,8 +82,11 @@ func (pn *Pinner) compareWithRecord(ctx context.Context, job *Job) {
 	record := pn.findPinnedVersion(job)
 	isUnchanged, err := pn.records.IsUnchanged(ctx, record)
 	switch {
+	case job.here.isPatched && job.LeftOut > 0: // the original must stay anyway
 	case err != nil || isMissing(job.Path):
 		job.checks.isUncompared = true
+	case isUnchanged && job.here.isPatched:
+		job.checks.hasOpenDatabase = true
 	case !isUnchanged:
 		job.Edited = job.Path
 	}
@@ -97,7 +105,11 @@ func (pn *Pinner) findPinnedVersion(job *Job) share.Share {
 // compareWithSeal records in job if its path differs from what was sealed.
 func (pn *Pinner) compareWithSeal(ctx context.Context, job *Job) {
 	h := job.order.Sealed.Head
-	now, _, _, err := pn.cfg.Library.SealForPin(ctx, job.Path, h.Original.Hidden, h.Readers, io.Discard, job.order.Sealed.Progress)
+	if h.Original.HasGaps || (h.Kind == share.KindFile && job.order.Sealed.LeftOut > 0) { // the original must stay anyway
+		return
+	}
+
+	now, _, _, err := pn.cfg.Library.SealForPin(ctx, job.Path, h.Original.Hidden, h.Readers, nil, io.Discard, job.order.Sealed.Progress)
 	hasLostEntry := errors.Is(err, fs.ErrNotExist) && !isMissing(job.Path)
 	switch {
 	case hasLostEntry || errors.Is(err, share.ErrModified):
@@ -130,8 +142,7 @@ const oldVersionsDir = ".p2pshare-old"
 // recordOmitted takes the result of a search for the entries that the replicas of a directory lack.
 func (job *Job) recordOmitted(omitted []string, err error) {
 	job.Omitted = slices.DeleteFunc(omitted, func(entry string) bool {
-		isLeftByRestore := job.order.Replace && path.Base(entry) == oldVersionsDir
-		return isLeftByRestore || slices.Contains(job.here.restless, share.Path(entry))
+		return job.order.Replace && path.Base(entry) == oldVersionsDir
 	})
 	if err != nil {
 		job.checks.isUncompared = true

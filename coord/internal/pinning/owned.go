@@ -42,7 +42,7 @@ type ownedPin struct {
 	tookName bool   // it has replaced another device's version
 
 	renewals Renewals
-	leftOut  []share.Path // files that the version lacks because they kept changing
+	leftOut  []share.Path // files that the version does not have as they are, because they kept changing
 }
 
 func (o ownedPin) key() ownedKey { return ownedKey{o.group, o.name.Lookup()} }
@@ -115,10 +115,10 @@ func (pn *Pinner) ownPin(ctx context.Context, o ownedPin, hasCopies bool) {
 
 // resumeOwnedPin owns the pins of a record from an earlier run. The first check drops those that do not exist.
 func (pn *Pinner) resumeOwnedPin(sh share.Share) {
-	how := pn.records.OptionsOf(sh)
+	restless, _ := pn.records.PatchOf(sh)
 	for _, g := range pn.groups.Known() {
 		o := newOwnedPin(g.ID, sh.Name, sh.ID, sh.Path)
-		o.renewals = ResumeRenewals(how.Exclude)
+		o.renewals = ResumeRenewals(restless)
 		o.leftOut = o.renewals.ListRestless()
 		if mayBeFor(sh, g.ID) && pn.owned.get(o.key()) == nil {
 			pn.owned.put(o)

@@ -44,7 +44,7 @@ func (pn *Pinner) renewPin(ctx context.Context, o *ownedPin, p report.Pin) (*Job
 		return nil, Errorf(share.ErrRefused, "%s was changed before the members could copy it, and %s has pinned another version since", share.Escape(o.path), pn.peerDisplayName(b.By))
 	}
 	before := pn.readInventory(ctx, pn.describeShared(*o, p))
-	order := Order{Target: Target{Path: o.path}, renewedName: name, renewedIndex: report.Expect(b.Index), leftOut: o.renewals.ListRestless()}
+	order := Order{Target: Target{Path: o.path}, renewedName: name, renewedIndex: report.Expect(b.Index), busy: o.renewals.ListRestless()}
 	order.PathOptions = PathOptions{Replicas: p.Replicas, Expires: p.Expiry(), Hidden: p.Source.OriginalOf(name).Hidden, Adopt: pn.isAdopted(p.ID)}
 	job, err := pn.beginPinOfPath(ctx, o.group, order)
 	if err != nil {
@@ -86,6 +86,7 @@ func (job *Job) continueWith(renewed *Job) {
 	job.LeftOut = renewed.LeftOut
 	job.Problems = renewed.Problems
 	job.here.restless = renewed.here.restless
+	job.here.isPatched = renewed.here.isPatched
 	job.Changes = cmp.Or(renewed.Changes, job.Changes)
 	forOthers := slices.DeleteFunc(job.Kept, func(k report.KeptVersion) bool { return k.Device == "" && k.Path == "" })
 	job.Kept = append(forOthers, renewed.Kept...)

@@ -121,22 +121,13 @@ type pathRecord struct {
 	group    report.GroupID
 	path     string
 	anew     bool            // no share of the path has this version
-	leftOut  int64           // number of files in a directory that could not be recorded
+	leftOut  int64           // number of files that could not be recorded as they are
 	problems []share.Problem // the first of them
 	warnings []share.Message
 
-	restless   []share.Path // the files among leftOut that kept changing
+	isPatched  bool         // it has private copies or earlier versions in place of some files
+	restless   []share.Path // the files among leftOut that kept changing before the members could copy them
 	downloaded content.ID   // content that was downloaded to the path; zero: none, or unknown
-}
-
-// leaveOutRestless records files that the record excludes.
-func (h *pathRecord) leaveOutRestless(paths []share.Path) {
-	h.restless = paths
-	h.leftOut += int64(len(paths))
-	for _, path := range paths {
-		h.problems = append(h.problems, share.Problem{Path: share.Escape(string(path)), Why: "it keeps changing"})
-	}
-	h.problems = h.problems[:min(len(h.problems), share.ProblemsMax)]
 }
 
 // recordForPin records path as it is now. The caller must pass the result to finishRecord, also after an error.
@@ -160,7 +151,10 @@ func (pn *Pinner) recordForPin(ctx context.Context, g report.Known, order Order,
 	pn.running.paths.Store(here.owner, here.path)
 
 	hidden := order.Hidden || (order.renewedName == "" && pn.pinHasHiddenFiles(ctx, g, path, shared))
-	now, warnings, err := pn.records.MakeAndExplain(ctx, here.owner, path, hidden, Exclude(order.leftOut))
+	earlier := func(ctx context.Context) []share.Indexed {
+		return pn.ListEarlier(ctx, g.ID, cmp.Or(order.renewedName, order.Target.Name, shared.Name, share.Name(filepath.Base(path))), path)
+	}
+	now, warnings, err := pn.records.MakeForPin(ctx, here.owner, path, hidden, share.Backup{Earlier: earlier, Busy: slices.Clone(order.busy)})
 	if errors.Is(err, share.ErrRefused) {
 		err = pn.restrictedShareError(err.Error(), path)
 	}
@@ -176,7 +170,8 @@ func (pn *Pinner) recordForPin(ctx context.Context, g report.Known, order Order,
 	here.leftOut = now.ProblemCount
 	here.problems = now.Problems
 	here.warnings = warnings
-	here.leaveOutRestless(order.leftOut)
+	here.restless = order.busy
+	_, here.isPatched = pn.records.PatchOf(now)
 	return Target{Content: pn.describeForPin(now), IsUnlisted: isUnlisted(shared.Scope)}, here, nil
 }
 

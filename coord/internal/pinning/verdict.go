@@ -14,6 +14,7 @@ import (
 type Facts struct {
 	Path     string // of the original; empty: the request has named none
 	IsSealed bool
+	IsFile   bool
 	Replaces bool // the request may replace a version, so its next run may replace this one
 
 	Permanence Permanence
@@ -25,10 +26,11 @@ type Facts struct {
 	Remedy           sharereport.Sentence // what the user can do about missing replicas; may be empty
 	Expires          time.Time            // zero: never
 
-	WasEdited     bool // the original has changed since it was pinned
-	IsUncompared  bool // the original could not be read again, so it may have changed or have further files
-	LacksFiles    bool // the original has files that are in no replica
-	CannotRestore bool // the recovery phrase may not read the group
+	WasEdited       bool // the original has changed since it was pinned
+	IsUncompared    bool // the original could not be read again, so it may have changed or have further files
+	HasOpenDatabase bool // the replicas have the rows that a database had when it was pinned
+	LacksFiles      bool // the original has files that are in no replica
+	CannotRestore   bool // the recovery phrase may not read the group
 }
 
 // JudgeOriginal decides whether the user can delete the original of a pin.
@@ -84,7 +86,7 @@ func (f Facts) findReason() report.Reason {
 		return report.ReasonCopying
 	case f.Proved.Elsewhere == 0 || f.Proved.Copies < min(f.Verified, f.Wanted):
 		return report.ReasonUnproved
-	case f.IsUncompared:
+	case f.IsUncompared || f.HasOpenDatabase:
 		return report.ReasonUncompared
 	case f.HasSettled:
 		return report.ReasonTooFew
@@ -119,6 +121,9 @@ func (f Facts) explain(r report.Reason) (meaning, advice string) {
 	case report.ReasonOnlyHere:
 		return " are verified, but none on another device: keep your file", ""
 	case report.ReasonLacksFiles:
+		if f.IsFile {
+			return " are verified, but not of the file as it is now: keep it", ""
+		}
 		return " are verified, but they lack some files: keep your folder", ""
 	case report.ReasonUnrestorable:
 		return " are verified, but your recovery phrase can't restore them yet: keep the original", ""
@@ -127,6 +132,9 @@ func (f Facts) explain(r report.Reason) (meaning, advice string) {
 	case report.ReasonUnproved:
 		return ", but not all members could prove theirs: keep your file; p2pshare pin --wait waits for them", ""
 	case report.ReasonUncompared:
+		if f.HasOpenDatabase {
+			return " are verified, but a database was open, and may have newer rows: keep " + path, ""
+		}
 		return " are verified, but " + path + " could not be compared with them: keep it, if you still have it", ""
 	case report.ReasonTooFew:
 		if f.Replaces {
@@ -155,6 +163,9 @@ func (f Facts) explainBeforeProofs(r report.Reason) string {
 	case report.ReasonNoHolder:
 		return "no member can keep a copy: p2pshare pins shows why"
 	case report.ReasonLacksFiles:
+		if f.IsFile {
+			return "the copies will not have the file as it is now: keep it"
+		}
 		return "the copies will lack some files: keep your folder"
 	case report.ReasonExpires:
 		return "the copies expire on " + f.formatExpiry() + "; p2pshare pins shows their progress"

@@ -334,6 +334,11 @@ func (r *Replicator) listDownloadSources(state *pinset.State, plan *pinset.Plan,
 			add(p, nil)
 		}
 	}
+	if pin.Source.HasGaps() { // a file that is carried over may be only in another member's earlier version
+		for _, m := range state.Members() {
+			add(m.Peer, nil)
+		}
+	}
 	return list
 }
 

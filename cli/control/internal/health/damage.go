@@ -61,6 +61,7 @@ var lostWith = map[string]string{
 	node.BootstrapIDsFile: "an earlier change of a bootstrap peer's ID is no longer reported",
 	HomesFile:             "shares are not found again if your home folder has moved",
 	repeating.FileName:    "pins are no longer repeated: run pin --every again",
+	"pin-disks.json":      "a pin does not notice a missing disk inside its folder until it has seen that disk again",
 	"networks.json":       "shares from before a change of the network key may be held back",
 }
 

@@ -250,6 +250,7 @@ type addJob struct {
 	options  Options
 	progress *report.Meter
 	ownership
+	pinning
 	exclusions
 	isDir bool
 	// lifted is the restriction of the directory itself, which the user replaces by naming it; nil: there is none.
@@ -361,6 +362,11 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 			return report.Share{}, err
 		}
 		defer end()
+	}
+
+	if a.owner.Kind == report.OwnerPin && !a.adder.Files.IsTemporary(a.path) {
+		a.backup = a.adder.Backups.Begin(a.path, a.forPin, a.progress)
+		defer a.backup.Close()
 	}
 
 	if a.limits != nil {
@@ -494,6 +500,10 @@ func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.Fil
 		return report.Share{}, errors.Join(err, a.removeNewKey(), a.adder.Publisher.DropListing(s))
 	}
 
+	if a.backup != nil {
+		a.backup.KeepCopies()
+		a.adder.removeCopiesOf(old)
+	}
 	if a.hasTakenOut {
 		if err := a.adder.Catalog.RevokeVersions(old); err != nil {
 			a.warnf("", "other devices may still seed the files that are left out now: %v", err)
@@ -520,7 +530,7 @@ func (a *addJob) publishUnderNewKey(s report.Share) error {
 }
 
 func (a *addJob) describeRecord(s report.Share, key catalog.Key) catalog.Record {
-	return catalog.Record{Share: s, Watch: a.watch, How: a.optionsToRecord(s), Key: key}
+	return catalog.Record{Share: s, Watch: a.watch, How: a.optionsToRecord(s), Patched: a.patched, Key: key}
 }
 
 // removeNewKey removes what the job has recorded for a share that it does not publish.
@@ -541,7 +551,11 @@ func (a *addJob) hashContent(ctx context.Context, s *report.Share, info fs.FileI
 		s.ProblemCount = a.problems.Count
 	} else {
 		a.progress.Expect(info.Size())
-		err = a.hashSingleFile(ctx, s, info)
+		hashFile := a.hashSingleFile
+		if a.backup != nil {
+			hashFile = a.hashFileForPin
+		}
+		err = hashFile(ctx, s, info)
 	}
 	s.Unfinished = a.listUnfinished()
 	return cmp.Or(a.refused, err)

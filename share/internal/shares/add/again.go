@@ -175,10 +175,10 @@ func (a *addJob) previousIfOnlyGrown(ctx context.Context, path string, now disk.
 }
 
 // mayShareWithoutAppended reports whether a file that has grown while it was read may be shared without the new part. A
-// scan does not share a new file in this way, because another program may still be copying it.
+// scan does not share a new file in this way, because another program may still be copying it. A pin never does.
 func (a *addJob) mayShareWithoutAppended(ctx context.Context, path string, now disk.Identity) bool {
 	if a.updatedKey == 0 {
-		return true
+		return a.backup == nil
 	}
 	_, ok := a.previousIfOnlyGrown(ctx, path, now)
 	return ok

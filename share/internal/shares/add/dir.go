@@ -66,6 +66,11 @@ func (a *addJob) hashDir(ctx context.Context, s *report.Share) error {
 		return err
 	}
 
+	list, attrs, err = a.patchListing(ctx, s, list, attrs)
+	if err != nil {
+		return err
+	}
+
 	if len(a.links) > 0 {
 		plain := attrs
 		attrs, err = a.createListing()
@@ -305,6 +310,12 @@ func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, queue *
 		w.Disk = a.checkAndRecordMount
 	}
 
+	if a.backup != nil {
+		if err := a.backup.Attach(ctx, w); err != nil {
+			return err
+		}
+	}
+
 	err = w.Walk(ctx)
 	a.linked = w.HasLinkedDirs()
 	if err == nil && w.HiddenCount > 0 {
@@ -358,6 +369,11 @@ func (a *addJob) writeListingEntry(ctx context.Context, s *report.Share, list, a
 		path := filepath.Join(a.path, filepath.FromSlash(j.entry.Local))
 		a.unfinished.remove(path)
 		if disk.IsGone(path) {
+			return nil
+		}
+
+		if a.isWorthSettingAside(ctx, r.err) {
+			a.backup.SetAside(j.entry, r.err)
 			return nil
 		}
 

@@ -32,6 +32,7 @@ func (ad *Adder) End(r catalog.Record, why report.State) (done bool, err error) 
 		return false, err
 	}
 
+	ad.removeCopiesOf(r)
 	if r.Watch != nil {
 		ad.Watcher.Reload()
 	}

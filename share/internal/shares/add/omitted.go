@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/p2pshare/p2pshare/share/internal/shares/backup"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/exclusion"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
@@ -37,7 +38,12 @@ func (ad *Adder) ListOmitted(ctx context.Context, r catalog.Record) ([]string, e
 	}
 	err = a.walkQuietly(ctx, func(w *disk.Walker) {
 		w.Omitted = omit
-		if hasOptions { // it has its own list of problems
+		if hasOptions { // it has its own list of problems, which lacks a hidden data directory
+			w.Problem = func(p report.Problem) {
+				if p.Key == disk.KeyDataDirectory && backup.IsLeftOutSilently(p) {
+					omit(p.Path)
+				}
+			}
 			return
 		}
 		w.Problem = func(p report.Problem) { omit(p.Path) }

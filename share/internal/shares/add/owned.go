@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/share/internal/shares/backup"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/listing"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -27,6 +28,8 @@ type Request struct {
 	Exclude []string
 	// Only, if set, has the only paths that a directory may have.
 	Only *listing.PathSet
+	// Backup is only for a pin.
+	Backup backup.Options
 
 	Progress func(report.Progress)
 	Warn     func(report.Message)
@@ -37,6 +40,7 @@ type ownership struct {
 	owner   report.Owner
 	only    *listing.PathSet // see Request
 	leftOut catalog.LeftOut  // the entries that were left out when only was fixed
+	forPin  *backup.Options
 }
 
 // Record makes or updates the owner's record, so that it has the files as they are now. For a pin, it returns ErrRefused if
@@ -67,7 +71,7 @@ func (ad *Adder) newOwnedJob(q Request) (*addJob, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &addJob{adder: ad, path: q.Path, previous: previous, ownership: ownership{owner: q.Owner, only: q.Only}}
+	a := &addJob{adder: ad, path: q.Path, previous: previous, ownership: ownership{owner: q.Owner, only: q.Only, forPin: &q.Backup}}
 	if q.Only != nil && previous.How != nil {
 		a.leftOut = previous.How.LeftOut
 	}

@@ -5,7 +5,7 @@
 // (add.go). The job hashes the files that its previous share does not have (hashAndPublish in add.go, dir.go, file.go), and records
 // what differs (changes.go). If a change is unlikely, it first only compares (again.go). restricted.go handles files
 // that are restricted to fewer people than their directory, and part.go makes versions of a directory without some entries.
-// unfinished.go and finish.go handle files that a program is still writing.
+// unfinished.go and finish.go handle files that a program is still writing, and backup.go those that a pin can't read.
 package add
 
 import (
@@ -20,6 +20,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/internal/lookup/publish"
+	"github.com/p2pshare/p2pshare/share/internal/shares/backup"
 	"github.com/p2pshare/p2pshare/share/internal/shares/local"
 	"github.com/p2pshare/p2pshare/share/internal/shares/watch"
 	"github.com/p2pshare/p2pshare/share/internal/store/access"
@@ -92,6 +93,10 @@ func (ad *Adder) checkNothingWithheld(r catalog.Record) error {
 
 // IsUnchanged reports whether the files of r are as they were recorded; see Library.Unchanged of package share.
 func (ad *Adder) IsUnchanged(ctx context.Context, r catalog.Record) (_ bool, err error) {
+	if r.Patched != nil { // a walk would not give its listing
+		return ad.Files.IsUnchanged(ctx, r)
+	}
+
 	o, known := OptionsOf(r)
 	if !known {
 		if withheld, err := ad.Access.FindWithheldFile(r); withheld != "" || err != nil {
@@ -126,6 +131,7 @@ type Config struct {
 	Catalog   *catalog.Catalog
 	Listings  *listing.Dir
 	Files     *local.Files
+	Backups   *backup.Backups
 	Access    *access.Rules
 	Publisher *publish.Publisher
 	Watcher   *watch.Watcher

@@ -232,7 +232,7 @@ type AdoptableShares struct{ Files *Files }
 func (a AdoptableShares) adoptableRecords(id content.ID, kind names.Kind) ([]catalog.Record, error) {
 	records, err := a.Files.Catalog.ByID(id)
 	return slices.DeleteFunc(records, func(r catalog.Record) bool {
-		return r.Kind != kind || a.Files.IsTemporary(r.Path) || !access.IsPublicForGood(r)
+		return r.Kind != kind || r.Patched != nil || a.Files.IsTemporary(r.Path) || !access.IsPublicForGood(r)
 	}), err
 }
 

@@ -133,7 +133,7 @@ func (fl *Files) quickShareState(r catalog.Record, patience time.Duration) (repo
 	if fl.Catalog.CheckAway(r, info) != nil {
 		return report.StateMissing, nil
 	}
-	if r.Kind == names.KindDir {
+	if r.Kind == names.KindDir || (r.Patched != nil && r.Patched.Copies != "") {
 		return report.StateShared, nil
 	}
 	f, ok, err := fl.Catalog.File(r.Key, r.Path)

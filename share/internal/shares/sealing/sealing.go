@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/shares/add"
+	"github.com/p2pshare/p2pshare/share/internal/shares/backup"
 	"github.com/p2pshare/p2pshare/share/internal/store/access"
 	"github.com/p2pshare/p2pshare/share/internal/store/exclusion"
 	"github.com/p2pshare/p2pshare/share/internal/store/symlinks"
@@ -70,7 +72,15 @@ func SealAsShared(ctx context.Context, rules *access.Rules, path string, chosen 
 // If w is a file, Seal first checks the free space on its disk. It returns ErrNoSpace if there is too little,
 // ErrModified if a file changes or disappears in the meantime, and ErrNotShareable for special files.
 func Seal(ctx context.Context, path string, chosen Selection, w io.Writer, progress func(report.Progress)) (seal.Head, *report.Problems, error) {
-	info, err := os.Stat(path)
+	return newJob(ctx, w, progress).seal(path, chosen)
+}
+
+func newJob(ctx context.Context, w io.Writer, progress func(report.Progress)) *job {
+	return &job{ctx: ctx, w: w, meter: report.NewMeter(progress, report.PhaseHashing)}
+}
+
+func (j *job) seal(path string, chosen Selection) (seal.Head, *report.Problems, error) {
+	info, err := disk.Stat(path)
 	if err != nil {
 		return seal.Head{}, nil, err
 	}
@@ -78,7 +88,6 @@ func Seal(ctx context.Context, path string, chosen Selection, w io.Writer, progr
 	if err != nil {
 		return seal.Head{}, nil, err
 	}
-	j := &job{ctx: ctx, w: w, meter: report.NewMeter(progress, report.PhaseHashing)}
 	var head seal.Head
 	switch {
 	case info.IsDir():
@@ -108,6 +117,12 @@ type job struct {
 	files    int64
 	problems report.Problems
 	original names.Original
+
+	// Only for a pin.
+	backup   *backup.Reading
+	failed   map[names.Path]error // the files that an attempt could not read
+	failures int                  // how many of them this attempt has added
+	changed  []names.Path         // the files that have changed during this attempt
 }
 
 // reportProblem records an entry that is left out. A link to a parent directory is in no listing, but the attributes have it.
@@ -127,18 +142,98 @@ func (j *job) beginProgressAndCheckSpace(size int64) error {
 }
 
 func (j *job) sealFile(path string, info fs.FileInfo) (seal.Head, error) {
-	f, err := osfile.Open(path)
+	j.files++
+	if j.backup == nil {
+		return j.sealOwnFile(path, info)
+	}
+
+	e, isAdmitted := j.backup.AdmitFile(j.ctx, info)
+	if isAdmitted && j.failed[""] == nil {
+		head, err := j.sealOwnFile(path, e.Info)
+		if errors.Is(err, seal.ErrChanged) {
+			j.changed = append(j.changed, "")
+		}
+		return head, err
+	}
+	if isAdmitted {
+		j.backup.SetAside(e, j.failed[""])
+	}
+
+	patch, err := j.settleBackup()
 	if err != nil {
 		return seal.Head{}, err
 	}
-	in := &reader{j, f, info}
-	defer in.Close()
-	if err := j.beginProgressAndCheckSpace(info.Size()); err != nil {
+	j.original = patch.Original
+	return j.writeFile(patch.Parts[""].Entry, patch.Parts[""].Open)
+}
+
+func (j *job) sealOwnFile(path string, info fs.FileInfo) (seal.Head, error) {
+	j.original = names.OriginalFile(info)
+	return j.writeFile(names.Entry{Size: info.Size()}, func() (io.ReadCloser, error) {
+		f, err := osfile.Open(path)
+		if err != nil {
+			j.noteFailure("", err)
+			return nil, err
+		}
+		return &reader{j, "", f, info}, nil
+	})
+}
+
+// writeFile reads nothing if e has an ID, and only the head is wanted.
+func (j *job) writeFile(e names.Entry, open func() (io.ReadCloser, error)) (seal.Head, error) {
+	if j.w == io.Discard && !e.ID.IsZero() {
+		return seal.Head{Kind: names.KindFile, ID: e.ID, Size: e.Size}, nil
+	}
+	in, err := open()
+	if err != nil {
 		return seal.Head{}, err
 	}
-	j.original = names.OriginalFile(info)
-	j.files++
-	return seal.WriteFile(j.w, info.Size(), in)
+	defer in.Close()
+
+	if err := j.beginProgressAndCheckSpace(e.Size); err != nil {
+		return seal.Head{}, err
+	}
+	return seal.WriteFile(j.w, e.Size, in)
+}
+
+// settleBackup returns an empty patch if the job is not for a pin.
+func (j *job) settleBackup() (*backup.Patch, error) {
+	if j.backup == nil {
+		return &backup.Patch{}, nil
+	}
+	patch, err := j.backup.Settle(j.ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, p := range patch.Problems {
+		j.problems.Add(p)
+	}
+	return patch, nil
+}
+
+// checkFile reports whether a file of a directory can be sealed as it is.
+func (j *job) checkFile(root *os.Root, e disk.WalkEntry, check func(local string, isDir bool) error) bool {
+	err := j.failed[e.Path]
+	if err == nil {
+		var f *os.File
+		f, err = root.Open(e.Local)
+		f.Close() // it may be nil
+	}
+	if err == nil {
+		err = check(e.Local, false)
+	}
+
+	_, isOfDisk := errors.AsType[*fs.PathError](err)
+	switch {
+	case err == nil:
+	case j.backup != nil && errors.Is(err, fs.ErrNotExist): // it was deleted a moment ago
+	case j.backup != nil && (isOfDisk || errors.Is(err, report.ErrModified)):
+		j.backup.SetAside(e, err)
+	default:
+		j.problems.Add(report.ProblemOf(e.Local, err))
+	}
+	return err == nil
 }
 
 func (j *job) sealDir(path string, info fs.FileInfo, chosen Selection) (seal.Head, error) {
@@ -173,13 +268,7 @@ func (j *job) sealDir(path string, info fs.FileInfo, chosen Selection) (seal.Hea
 				}
 				return nil
 			}
-			f, err := root.Open(e.Local)
-			if err == nil {
-				f.Close()
-				err = check(e.Local, false)
-			}
-			if err != nil {
-				j.problems.Add(report.ProblemOf(e.Local, err))
+			if !j.checkFile(root, e, check) {
 				return nil
 			}
 			attrs = append(attrs, disk.AttrsOf(e.Path, e.Info, disk.IdentityOf(e.Info)))
@@ -189,31 +278,75 @@ func (j *job) sealDir(path string, info fs.FileInfo, chosen Selection) (seal.Hea
 			total += e.Info.Size()
 			return nil
 		}}
+	if j.backup != nil {
+		if err := j.backup.Attach(j.ctx, w); err != nil {
+			return seal.Head{}, err
+		}
+	}
 	if err := w.Walk(j.ctx); err != nil {
 		return seal.Head{}, err
+	}
+
+	patch, err := j.settleBackup()
+	if err != nil {
+		return seal.Head{}, err
+	}
+	entries = patch.MergeEntries(entries)
+	maps.Copy(w.Links, patch.Links)
+	for _, part := range patch.Parts {
+		total += part.Size
 	}
 	if err := j.beginProgressAndCheckSpace(total); err != nil {
 		return seal.Head{}, err
 	}
-	links, _ := symlinks.Publish(entries, w.Links) // the contents are not known yet, so only their sizes are compared
-	encoded := encodeAttrs(append(attrs, symlinks.FormatLines(links)...))
-	j.original = names.Original{Attrs: content.Root(encoded), Hidden: chosen.Hidden}
-	var current string
-	head, err := seal.WriteDir(j.w, entries, encoded, func(p names.Path) (io.ReadCloser, error) {
-		current = walked[p].Local
-		f, err := root.Open(current)
-		if errors.Is(err, fs.ErrNotExist) {
-			err = seal.ErrChanged
+
+	links, _ := symlinks.Publish(withoutIDs(entries), w.Links) // most contents are not known yet, so only their sizes are compared
+	encoded := encodeAttrs(append(patch.MergeAttrs(attrs), symlinks.FormatLines(links)...))
+	j.original = names.Original{Attrs: content.Root(encoded), Hidden: chosen.Hidden, HasGaps: len(patch.Gaps) > 0}
+
+	var current names.Path
+	open := func(p names.Path) (io.ReadCloser, error) {
+		current = p
+		if part := patch.Parts[p]; part != nil {
+			return j.openPart(part)
 		}
-		if err != nil {
-			return nil, err
-		}
-		return &reader{j, f, walked[p].Info}, nil
-	})
+		return j.openWalked(root, walked[p])
+	}
+	var head seal.Head
+	if j.w == io.Discard {
+		head, err = seal.HashDir(entries, open)
+	} else {
+		head, err = seal.WriteDir(j.w, entries, encoded, open)
+	}
 	if errors.Is(err, seal.ErrChanged) {
-		err = &changedError{err, current}
+		j.noteChanged(root, walked, current)
 	}
 	return head, err
+}
+
+func withoutIDs(entries []names.Entry) []names.Entry {
+	entries = slices.Clone(entries)
+	for i := range entries {
+		entries[i].ID = content.ID{}
+	}
+	return entries
+}
+
+func (j *job) openPart(part *backup.Part) (io.ReadCloser, error) {
+	j.meter.Add(part.Size)
+	return part.Open()
+}
+
+func (j *job) openWalked(root *os.Root, e disk.WalkEntry) (io.ReadCloser, error) {
+	f, err := root.Open(e.Local)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = seal.ErrChanged
+	}
+	if err != nil {
+		j.noteFailure(e.Path, err)
+		return nil, err
+	}
+	return &reader{j, e.Path, f, e.Info}, nil
 }
 
 // encodeAttrs sorts attrs by path, and encodes those that are valid, one line for each.
@@ -230,6 +363,7 @@ func encodeAttrs(attrs []disk.Attrs) (text []byte) {
 // reader reads a file, and returns ErrChanged at its end if the file was modified since info was read.
 type reader struct {
 	job  *job
+	path names.Path
 	file *os.File
 	info fs.FileInfo
 }
@@ -243,9 +377,15 @@ func (r *reader) Read(p []byte) (int, error) {
 	n, err := r.file.Read(p)
 	r.job.meter.Add(int64(n))
 	if errors.Is(err, io.EOF) {
-		if now, statErr := r.file.Stat(); statErr != nil || now.Size() != r.info.Size() || !now.ModTime().Equal(r.info.ModTime()) {
+		if now, statErr := r.file.Stat(); statErr != nil || hasChanged(r.info, now) {
 			return n, seal.ErrChanged
 		}
+	} else if err != nil {
+		r.job.noteFailure(r.path, err)
 	}
 	return n, err
+}
+
+func hasChanged(before, now fs.FileInfo) bool {
+	return now.Size() != before.Size() || !now.ModTime().Equal(before.ModTime())
 }

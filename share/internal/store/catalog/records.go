@@ -52,12 +52,22 @@ type Record struct {
 	Served bool `json:"served,omitempty"`
 	// WasOpen is true if this version was shared before this peer entered a closed network, so that it belongs to none.
 	WasOpen bool `json:"was_open,omitempty"`
+	// Patched is set for the record of a pin that does not consist of exactly the user's files.
+	Patched *Patched `json:"patched,omitempty"`
 
 	Key Key `json:"-"`
 	// Instead is the key of the only share that this one may replace; 0: it may replace any share.
 	Instead Key `json:"-"`
 	// InsteadSeq is the sequence number that the replaced share must have; 0: any number.
 	InsteadSeq int64 `json:"-"`
+}
+
+// Patched describes a record with private copies, or with files that are carried over; see package backup.
+type Patched struct {
+	Copies   string       `json:"copies,omitempty"`   // name of the private copies, which end with the record
+	HasGaps  bool         `json:"has_gaps,omitempty"` // then the record may lack files of its listing
+	Original string       `json:"original,omitempty"` // of a single file; see names.ParseOriginal
+	Busy     []names.Path `json:"busy,omitempty"`     // the files that the caller has named as busy
 }
 
 // IsDownload reports whether the record is a download that the user has not asked to share.

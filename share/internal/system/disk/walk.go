@@ -62,6 +62,10 @@ type Walker struct {
 	// Keep, if set, is called for an entry that can't be read at the moment. It shares the entries that the
 	// previous version of the share had at this path, and reports whether there were any.
 	Keep func(l UnreadableEntry) (bool, error)
+	// Unreadable, if set, takes the place of Keep and Problem for such an entry. It is called once, whether that is a file or not.
+	Unreadable func(UnreadableEntry)
+	// Directory, if set, is called for each readable directory that is no link, in case the caller knows that it lacks entries.
+	Directory func(_ UnreadableEntry, isOnOtherDevice bool)
 	// Meant, if set, is called for each directory, and for each path that a symbolic link leads to. It returns an error if
 	// the entry must be left out because it is restricted to fewer people than the share.
 	Meant func(local string) error
@@ -149,8 +153,10 @@ func (w *Walker) recordVanishedMounts(dir string, ignored *patterns, there []*Wa
 
 // UnreadableEntry is an entry that exists, but can't be read at the moment.
 type UnreadableEntry struct {
-	Path names.Path
-	Dir  bool // true: the entries below Path can't be read; false: the entry at Path itself can't be read
+	Path  names.Path
+	Local string
+	Why   error
+	Dir   bool // true: the entries below Path can't be read; false: the entry at Path itself can't be read
 	// leaveOut reports whether the ignore patterns exclude a path below Path.
 	leaveOut func(p names.Path, dir bool) bool
 }
@@ -259,7 +265,7 @@ func (w *Walker) decideWhetherToShare(in *os.Root, base, name string, ignored *p
 	case err == nil && !info.IsDir() && w.IsTransient != nil && w.IsTransient(local, w.Problem):
 		return w.omitEntry(local)
 	case err == nil && w.Skip(local, IdentityOf(info), info.IsDir()):
-		w.Problem(report.Problem{Path: names.Escape(local), Why: "it is in a p2pshare data directory", Key: "data_directory"})
+		w.Problem(report.Problem{Path: names.Escape(local), Why: "it is in a p2pshare data directory", Key: KeyDataDirectory})
 		return WalkEntry{}, false
 	case err == nil && !info.IsDir() && !osfile.IsRegular(info):
 		w.Problem(report.Problem{Path: names.Escape(local), Why: "it is " + DescribeMode(info.Mode()), Key: "not_shareable"})
@@ -399,6 +405,9 @@ func (w *Walker) walkDir(dir string, ignored *patterns, chain []Identity) error 
 			if !c.Link {
 				err = cmp.Or(err, w.checkAndRecordMount(c.Local, id.Dev != chain[len(chain)-1].Dev))
 			}
+			if w.Directory != nil && err == nil && !c.Link {
+				w.Directory(w.describeUnreadable(c, true, ignored), id.Dev != chain[len(chain)-1].Dev)
+			}
 			switch {
 			case err != nil && w.isFatalWalkError(err):
 				return err
@@ -477,11 +486,14 @@ func (w *Walker) keepAndReportUnreadable(f sortedEntry, ignored *patterns) error
 	if errors.Is(f.trouble, fs.ErrNotExist) {
 		return nil // deleted in the meantime
 	}
+	if w.Unreadable != nil {
+		if f.last {
+			w.Unreadable(w.describeUnreadable(f.WalkEntry, true, ignored))
+		}
+		return nil
+	}
 	if w.Keep != nil {
-		kept, err := w.Keep(UnreadableEntry{Path: f.Path, Dir: f.last, leaveOut: func(p names.Path, dir bool) bool {
-			name := path.Base(string(p))
-			return (!w.Hidden && isHidden(name)) || IsIgnoreFile(name) || w.isExcluded(string(p), dir, ignored)
-		}})
+		kept, err := w.Keep(w.describeUnreadable(f.WalkEntry, f.last, ignored))
 		if err != nil {
 			return err
 		}
@@ -494,6 +506,16 @@ func (w *Walker) keepAndReportUnreadable(f sortedEntry, ignored *patterns) error
 	}
 	return nil
 }
+
+func (w *Walker) describeUnreadable(e *WalkEntry, isDir bool, ignored *patterns) UnreadableEntry {
+	return UnreadableEntry{Path: e.Path, Local: e.Local, Why: e.trouble, Dir: isDir, leaveOut: func(p names.Path, dir bool) bool {
+		name := path.Base(string(p))
+		return (!w.Hidden && isHidden(name)) || IsIgnoreFile(name) || w.isExcluded(string(p), dir, ignored)
+	}}
+}
+
+// KeyDataDirectory is the key of the problem of an entry that Walker.Skip refuses.
+const KeyDataDirectory = "data_directory"
 
 // Circle is the reason for leaving out a symbolic link that points to one of its parent directories. The
 // share has all files without the link.
@@ -526,6 +548,9 @@ func (w *Walker) hasSharedEntry(dir string, ignored *patterns, chain []Identity)
 
 // LeavesOut reports whether the ignore patterns exclude e, or one of its parent directories below u.Path.
 func (u UnreadableEntry) LeavesOut(e names.Entry) bool {
+	if u.leaveOut == nil { // it is known to be a file
+		return e.Path != u.Path || e.Kind != names.KindFile
+	}
 	for i := len(u.Path) + 1; i < len(e.Path); i++ {
 		if e.Path[i] == '/' && u.leaveOut(e.Path[:i], true) {
 			return true

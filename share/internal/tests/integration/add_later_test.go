@@ -180,7 +180,7 @@ func TestSealedFolderLeavesOutWhatAReaderMustNotGet(t *testing.T) {
 	forBob := share.AddOptions{Scope: share.Scope{To: bob.ID()}, Area: ann.Lib.AreaHere()}
 	check := func(want int64, readers ...peer.ID) {
 		t.Helper()
-		if _, problems, count, err := ann.Lib.SealForPin(t.Context(), dir, false, readers, io.Discard, nil); err != nil || count != want {
+		if _, problems, count, err := ann.Lib.SealForPin(t.Context(), dir, false, readers, nil, io.Discard, nil); err != nil || count != want {
 			t.Errorf("for the readers %v, it leaves out %v, %v; want %d entries", readers, problems, err, want)
 		}
 	}
@@ -221,7 +221,7 @@ func TestSealedFolderLeavesOutOnlyAFileThatKeepsChanging(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer data.Close()
-		head, problems, count, err := ann.Lib.SealForPin(t.Context(), dir, false, nil, data, edit)
+		head, problems, count, err := ann.Lib.SealForPin(t.Context(), dir, false, nil, nil, data, edit)
 		if err != nil || count != x.leftOut || edits == x.edits {
 			t.Fatalf("with %d edits, it leaves out %v, %v; want %d entries", x.edits-edits, problems, err, x.leftOut)
 		}
