@@ -347,3 +347,28 @@ func TestNobodyJoinsWithoutTheDataDisk(t *testing.T) {
 		}
 	})
 }
+
+// A follower with a full disk can install a snapshot, but can't empty its log. So the leader sends that snapshot again and again.
+func TestFollowerWithFullDiskCatchesUpAfterASnapshot(t *testing.T) {
+	testset.Long(t, "takes 5 s")
+	for round := range testset.Count(1, 2, 20) {
+		synctest.Test(t, func(t *testing.T) {
+			s, groups, lead := newFaultTest(t)
+			follower := (lead + 1) % len(groups)
+			s.disks[follower].setFull(true)
+			for n := range 250 {
+				s.mustPin(fmt.Sprint("full", n))
+				time.Sleep(50 * time.Millisecond)
+			}
+			time.Sleep(2*time.Second + time.Duration(round)*10*time.Millisecond) // room may come back at any step of the retries
+
+			s.disks[follower].setFull(false)
+			s.mustPin("last")
+
+			s.settle("all are equal", func() bool {
+				members := s.members()
+				return len(members) == len(groups) && s.hashesAgree(members)
+			})
+		})
+	}
+}

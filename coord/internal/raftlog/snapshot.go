@@ -378,7 +378,7 @@ func (k *sink) Close() error {
 	if err := osfile.SyncDir(k.store.dir); err != nil {
 		return err
 	}
-	k.store.deleteOldSnapshots()
+	k.store.deleteOldSnapshots(k.id)
 	return nil
 }
 
@@ -399,8 +399,9 @@ func (k *sink) finishFile() error {
 }
 
 // deleteOldSnapshots deletes all snapshots that are older than the newest two valid ones. Errors are only logged,
-// because the new snapshot is valid anyway.
-func (s *Snapshots) deleteOldSnapshots() {
+// because the new snapshot is valid anyway. That one always stays, because Raft may open it next. It can sort after two others
+// with the same index.
+func (s *Snapshots) deleteOldSnapshots(created string) {
 	ids, err := s.listIDs()
 	if err != nil {
 		s.log.Warn("deleting old snapshots failed", "err", err)
@@ -412,6 +413,9 @@ func (s *Snapshots) deleteOldSnapshots() {
 			if !damaged {
 				good++
 			}
+			continue
+		}
+		if id == created {
 			continue
 		}
 		if err := os.Remove(filepath.Join(s.dir, id)); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -174,3 +174,23 @@ func FuzzReadSnapshotHeader(f *testing.F) {
 		}
 	})
 }
+
+// A leader sends the same snapshot again and again to a member whose log has no room.
+func TestRepeatedSnapshotCanBeOpened(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.Mkdir(filepath.Join(dir, snapshotsDir), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	s := mustSnapshots(t, dir)
+
+	for n := range 8 {
+		_, r, err := s.Open(mustSnapshot(t, s, 10, 2, "the same"))
+		if err != nil {
+			t.Fatalf("snapshot %d: %v", n, err)
+		}
+		r.Close()
+		if kept := listed(t, s); len(kept) > snapshotsKept+1 {
+			t.Fatalf("kept %q", kept)
+		}
+	}
+}
