@@ -244,13 +244,15 @@ func TestFileThatNeverRestsFailsAlone(t *testing.T) {
 				return strings.Contains(w.expect(nas, exitDone, "pins"), "ok 1/1")
 			})
 			w.expect(nas, exitDone, "get @office/docs/letter")
-			if screen := w.awaitEnd(c); waits && (c.exit != int(fault.Partial) || !strings.Contains(screen, "db: it keeps changing")) {
+			if screen := w.awaitEnd(c); waits && (c.exit != int(fault.Partial) || !strings.Contains(screen, "db is pinned, but may be damaged: it keeps changing")) {
 				w.t.Fatalf("%s has exit code %d:\n%s", c, c.exit, screen)
 			}
 			if !waits {
-				w.repeatUntil(ann, "status", "db is in no copy")
+				w.repeatUntil(ann, "status", "db keeps changing")
+				w.waitFor("the version with the whole file", func() bool { return !strings.Contains(w.awaitEnd(w.launch(ann, "status")), "keeps changing") })
 				w.repeatUntil(nas, "pins", "MiB .* ok 1/1")
-				w.refute(w.expect(ann, exitDone, "status"), "in no copy")
+				w.expect(nas, exitDone, "get @office/docs/db")
+				w.expectText(nas, "db", string(ann.readFiles()["docs/db"]))
 			}
 		})
 	}

@@ -219,7 +219,9 @@ const (
 
 // awaitWriter returns false if a program goes on writing the file. Otherwise it may update e.Info.
 func (r *Reading) awaitWriter(ctx context.Context, e *disk.WalkEntry) bool {
-	if !hasChangedLately(e.Info) {
+	last := disk.IdentityOf(e.Info)
+	restsAt := time.Now().Add(writerRest - max(0, time.Since(time.Unix(0, cmp.Or(last.Ctime, last.Mtime)))))
+	if !time.Now().Before(restsAt) {
 		return true
 	}
 	f, _, err := inuse.OpenFile(r.root, e.Local)
@@ -243,7 +245,12 @@ func (r *Reading) awaitWriter(ctx context.Context, e *disk.WalkEntry) bool {
 		if err != nil {
 			return true
 		}
-		if !hasWriter || !hasChangedLately(info) {
+		if now := disk.IdentityOf(info); now != last {
+			last = now
+			restsAt = time.Now().Add(writerRest)
+		}
+
+		if !hasWriter || !time.Now().Before(restsAt) {
 			e.Info = info
 			return true
 		}
@@ -251,10 +258,4 @@ func (r *Reading) awaitWriter(ctx context.Context, e *disk.WalkEntry) bool {
 			return false
 		}
 	}
-}
-
-// hasChangedLately is false for a time far in the future, which tells nothing.
-func hasChangedLately(info fs.FileInfo) bool {
-	id := disk.IdentityOf(info)
-	return time.Since(time.Unix(0, cmp.Or(id.Ctime, id.Mtime))).Abs() < writerRest
 }
