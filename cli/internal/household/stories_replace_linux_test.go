@@ -237,9 +237,11 @@ func TestFileThatNeverRestsFailsAlone(t *testing.T) {
 	for _, waits := range []bool{true, false} {
 		tellStory(t, func(w *world) {
 			nas, ann := w.addSlowWriter()
+			rewrite := func() { w.writeDocument(filepath.Join(ann.dir, "docs/db"), 4<<20) } // more than the sender reads ahead
+			rewrite()
 			c := w.launch(ann, fmt.Sprint("pin docs --replicas 1 --wait=", waits))
 			w.waitFor("a copy", func() bool {
-				w.saveNoise(ann, "docs/db")
+				rewrite()
 				time.Sleep(2 * time.Second)
 				return strings.Contains(w.expect(nas, exitDone, "pins"), "ok 1/1")
 			})
