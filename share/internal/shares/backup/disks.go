@@ -94,13 +94,11 @@ func (d *innerDisks) isInTheWay(e names.Entry) bool {
 
 // hasMovedIn reports whether h is a former mount point that has all files of its disk by now. It is then forgotten.
 func (d *innerDisks) hasMovedIn(h *hole, found finds) bool {
-	if h.Why != errNotMounted || !found.isKnown || len(found.gaps) > 0 {
-		return false
-	}
-	if d.present[h.Path] != "" {
+	hasAll := h.Why == errNotMounted && d.present[h.Path] != "" && found.isKnown && len(found.gaps) == 0
+	if hasAll {
 		d.before = slices.DeleteFunc(slices.Clone(d.before), func(local string) bool { return local == h.Local })
 	}
-	return true
+	return hasAll
 }
 
 // saveDisks remembers the disks that are mounted, and those at or below the holes. An error must not fail the pin.
