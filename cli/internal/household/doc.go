@@ -62,6 +62,8 @@
 // Another comparison tells fixed stories, with a cut after each of their messages. It begins in interruptions_linux_test.go.
 // A third one runs pairs of commands at once and in a row. It begins in atonce_linux_test.go.
 //
+// A folder with busy, unreadable and unmounted parts is pinned for 60 nights in backup_linux_test.go.
+//
 // All devices share the working directory of the process, which is changed before each command. So only one history can run
 // in a process at a time.
 package household
