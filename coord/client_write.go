@@ -254,13 +254,23 @@ func (cl *Client) awaitLossOfVote(ctx context.Context, p Peer) {
 	}
 }
 
-// SetOpen sets whether every peer may read. By default, only peers with a role may read.
+// SetOpen sets whether every peer may read. By default, only peers with a role may read. If the Coord comes from Start, SetOpen
+// refuses with share.ErrRefused to open a group in which a version of an unencrypted pin has a hidden file.
 func (cl *Client) SetOpen(ctx context.Context, open bool) error {
-	r := wire.Request{Op: wire.OpRevoke, Peer: pinset.Everyone, Role: RoleReader}
-	if open {
-		r.Op = wire.OpGrant
+	if !open {
+		_, err := cl.sendChange(ctx, wire.Request{Op: wire.OpRevoke, Peer: pinset.Everyone, Role: RoleReader})
+		return err
 	}
-	_, err := cl.sendChange(ctx, r)
+
+	if err := cl.checkMayOpen(ctx); err != nil {
+		return err
+	}
+	return cl.ForceOpen(ctx)
+}
+
+// ForceOpen lets every peer read, also the hidden files of the pins.
+func (cl *Client) ForceOpen(ctx context.Context) error {
+	_, err := cl.sendChange(ctx, wire.Request{Op: wire.OpGrant, Peer: pinset.Everyone, Role: RoleReader})
 	return err
 }
 

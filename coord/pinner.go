@@ -19,7 +19,7 @@ import (
 type PinPathOptions struct {
 	Replicas int       // 0: 3 for a new name, and no change for an existing one; ReplicasAll: one on each member
 	Expires  time.Time // zero: never
-	Hidden   bool      // include the hidden files of a directory, also in later versions
+	Hidden   bool      // include hidden files even of a shared or home directory, or if everyone may read the group; also in later versions
 	Adopt    bool      // the files themselves count as this peer's replica
 
 	Replace    bool // the name may get a new version, fewer replicas or an earlier end
@@ -34,8 +34,9 @@ type PinPathOptions struct {
 // the members have copied them, the peer pins their new state. If the name has the last version of another device or path, that
 // version stays pinned under a second name. The Coord must come from Start.
 //
-// Errors: ErrConflict if the name has another content and o.Replace is false; share.ErrRefused for a restricted share, and for an
-// empty directory that would replace a full one; share.ErrNoSpace if the wait ends with too few replicas; and those of Pin.
+// Errors: ErrConflict if the name has another content and o.Replace is false; share.ErrRefused for a restricted share, for a
+// directory that needs o.Hidden, and for an empty directory that would replace a full one;
+// share.ErrNoSpace if the wait ends with too few replicas; and those of Pin.
 func (cl *Client) PinPath(ctx context.Context, path string, o PinPathOptions) (_ Pinned, err error) {
 	ctx, end, err := cl.c.life.Use(ctx)
 	if err != nil {
@@ -60,6 +61,8 @@ type PinnerConfig struct {
 	}
 	Aliases func() map[peer.ID]string // returns what the members call themselves
 	Quote   func(string) string       // quotes a word of a command in a hint
+
+	UserHome string // the user's home directory; empty: that of this process
 }
 
 // PinError is an error of a Pinner. Its fields are:
@@ -95,6 +98,8 @@ type PinOrder struct {
 	MayMeanPath bool // the target is a content, but the user's text may be that of a path that is gone
 
 	Except content.ID // BeginPin returns ErrUnchanged if the path has this content; zero: it pins any
+
+	Repetition Repetition
 }
 
 // ErrUnchanged is returned for PinOrder.Except.
@@ -144,6 +149,7 @@ func (pn *Pinner) BeginPin(ctx context.Context, g Known, o PinOrder) (*PinJob, e
 		Brief:       o.Brief,
 		MayMeanPath: o.MayMeanPath,
 		Except:      o.Except,
+		Repetition:  o.Repetition,
 	})
 }
 

@@ -33,6 +33,8 @@ type Pinned struct {
 	Problems []sharereport.Problem // the first 20 of them
 	Omitted  []string              // the first 20 hidden or ignored entries, which are not pinned either
 
+	HiddenNote string // why hidden files are left out, and how to include them; empty: they are included
+
 	Replaced content.ID // content that the name had before; zero: none, or the same
 	Replacement
 	Verdict Verdict

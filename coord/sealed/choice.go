@@ -8,6 +8,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/internal/pinning"
 	"github.com/p2pshare/p2pshare/coord/internal/replica"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/seal"
@@ -29,6 +30,21 @@ func (c choice) orLater(other choice) choice {
 		return c
 	}
 	return other
+}
+
+// includesHidden reports whether the next version of a directory has its hidden files.
+func includesHidden(o StageOptions, hasEarlier, hadHidden bool) bool {
+	f := pinning.HiddenFacts{IsAskedFor: o.Hidden, IsSealed: true, Repetition: o.Repetition}
+	if hasEarlier {
+		f.Earlier = &share.Original{Hidden: hadHidden}
+	}
+	return pinning.JudgeHidden(f).IsIncluded
+}
+
+// LeavesOutHidden reports whether this peer has sealed a directory for a group, and its later versions get no hidden files.
+func (x *Index) LeavesOutHidden(group coord.Known, pin share.Name) bool {
+	last := readLastVersion(x.sealedDir(group, pin)).lastChoice()
+	return !last.Made.IsZero() && !last.Hidden
 }
 
 var (

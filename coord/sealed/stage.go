@@ -39,8 +39,10 @@ type StageOptions struct {
 	// Nil: those of the version that was sealed last.
 	Readers  []peer.ID
 	Replace  bool                 // an earlier version in the group may be replaced
-	Hidden   bool                 // include hidden files; they are also included if an earlier version has them
+	Hidden   bool                 // include hidden files even if the earlier versions lack them
 	Progress func(share.Progress) // may be nil
+
+	Repetition coord.Repetition
 }
 
 // Staged is a sealed content that can be pinned. No other Stage uses Dir before Release is called.
@@ -143,11 +145,13 @@ func (x *Index) prepareSealedVersion(ctx context.Context, group coord.Known, o S
 	case pinned.known:
 		chosen, unopened = x.findChoice(ctx, group, s.Pinned, pinned.head)
 	case bound:
-		chosen.Hidden = readLastVersion(s.Dir).lastChoice().Hidden
+		last := readLastVersion(s.Dir).lastChoice()
+		chosen.Hidden = last.Hidden || last.Made.IsZero() // this device has no earlier version to follow
 	case left.known:
 		chosen.Readers = left.head.Readers
 	}
-	o.Hidden = o.Hidden || chosen.Hidden || pinned.head.Original.Hidden
+	hadHidden := chosen.Hidden || pinned.head.Original.Hidden
+	o.Hidden = includesHidden(o, bound, hadHidden)
 	readers := x.chooseReaders(o.Readers, chosen)
 	backup := &share.Backup{Earlier: func(ctx context.Context) []share.Indexed { return x.cfg.Coord.ListEarlier(ctx, group, s.Pin, o.Path) }}
 	var plain seal.Head
@@ -171,6 +175,9 @@ func (x *Index) prepareSealedVersion(ctx context.Context, group coord.Known, o S
 	}
 	s.Removed = listRemoved(pinned.head.Readers, readers)
 	keepsChoice := unopened == nil && slices.Equal(readers, x.readersWithSelf(chosen.Readers)) // a new one needs a new head
+	if plain.Kind == share.KindDir && o.Hidden && !hadHidden {
+		keepsChoice = false
+	}
 	useLeft := left.isReusableForReaders(plain, readers)
 	usePinned := pinned.isReusableForReaders(plain, readers)
 	switch {

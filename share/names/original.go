@@ -20,7 +20,19 @@ type Original struct {
 	HasGaps  bool        // the attributes of a directory list gaps, or a file changed while it was read; see report.PinGap
 
 	LinkedSize int64 // of a directory: the part of its size that repeats files behind symbolic links
+
+	HiddenRule HiddenRule // of a directory: what has decided Hidden
 }
+
+// HiddenRule is the rule by which a pin has or lacks its hidden files. It is stored in place of the word "hidden". The zero value
+// means that the user has asked for them, or that the pin is from release 0.7.0 or earlier.
+type HiddenRule string
+
+const (
+	HiddenByDefault HiddenRule = "hidden?" // they are included, although the user has not asked for them
+	HiddenUnshared  HiddenRule = "shared"  // they are left out, as in the share of the directory
+	HiddenWithheld  HiddenRule = "open"    // they are left out while everyone may read the group
+)
 
 // OriginalFile describes a single file.
 func OriginalFile(info fs.FileInfo) Original {
@@ -44,7 +56,9 @@ func (o Original) String() string {
 		o.HasGaps = false
 		return o.String() + originalGaps
 	case o.LinkedSize > 0:
-		return Original{Attrs: o.Attrs, Hidden: o.Hidden}.String() + originalLinked + strconv.FormatInt(o.LinkedSize, 10)
+		return Original{Attrs: o.Attrs, Hidden: o.Hidden, HiddenRule: o.HiddenRule}.String() + originalLinked + strconv.FormatInt(o.LinkedSize, 10)
+	case o.HiddenRule != "":
+		return o.Attrs.String() + " " + string(o.HiddenRule)
 	case o.Hidden:
 		return o.Attrs.String() + " " + originalHidden
 	case !o.Attrs.IsZero():
@@ -59,6 +73,7 @@ func ParseOriginal(text string) Original {
 	hasGaps := strings.Contains(text, originalGaps)
 	if id, err := content.Parse(first); err == nil {
 		o := Original{Attrs: id, Hidden: strings.HasPrefix(rest, originalHidden), HasGaps: hasGaps}
+		o.HiddenRule = parseHiddenRule(rest)
 		if _, linked, ok := strings.Cut(text, originalLinked); ok {
 			fmt.Sscan(linked, &o.LinkedSize) // after an error it is unknown
 		}
@@ -70,4 +85,13 @@ func ParseOriginal(text string) Original {
 		return Original{}
 	}
 	return Original{Mode: fs.FileMode(mode).Perm(), Modified: time.Unix(seconds, nanoseconds).UTC(), HasGaps: hasGaps}
+}
+
+func parseHiddenRule(words string) HiddenRule {
+	first, _, _ := strings.Cut(words, " ")
+	switch rule := HiddenRule(first); rule {
+	case HiddenByDefault, HiddenUnshared, HiddenWithheld:
+		return rule
+	}
+	return ""
 }

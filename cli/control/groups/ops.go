@@ -278,10 +278,13 @@ func (c groupChange) grantRole(ctx context.Context, done *GroupDone) error {
 	if err != nil {
 		return err
 	}
-	if c.req.Everyone {
-		return c.client.SetOpen(ctx, true)
+	switch {
+	case !c.req.Everyone:
+		return c.client.Grant(ctx, c.req.Peer, role)
+	case c.req.Force:
+		return c.client.ForceOpen(ctx)
 	}
-	return c.client.Grant(ctx, c.req.Peer, role)
+	return c.client.SetOpen(ctx, true)
 }
 
 func (c groupChange) revokeRole(ctx context.Context, done *GroupDone) error {

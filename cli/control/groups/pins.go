@@ -32,7 +32,8 @@ type PinRequest struct {
 	Wait    bool `json:"wait,omitempty"`   // true: the answer reports progress, and ends when the replicas exist
 	Copies  int  `json:"copies,omitempty"` // with Wait: number of verified replicas to wait for; 0: all that the pin asks for
 
-	// true: include the hidden files of a directory. Later versions of the name then include them as well.
+	// true: include the hidden files of a directory also where they are left out by default, or where the request would fail with
+	// the kind pin_home_folder or pin_open_group. Later versions of the name then include them as well.
 	Hidden bool `json:"hidden,omitempty"`
 
 	// Encrypts the file or directory at Path, so that members store it without being able to read it. The
@@ -88,6 +89,8 @@ type Pinned struct {
 	// the first 20 hidden or ignored entries of the local directory, which are missing from the replicas as well
 	Omitted []string  `json:"omitted,omitempty"`
 	Expires time.Time `json:"expires,omitzero"` // time at which the pin ends; left out: never, or the request is brief
+	// why hidden files are left out, and how to include them; left out: they are included
+	HiddenNote string `json:"hidden_note,omitempty"`
 	// Description of the publishers, if all publishers that use this name for the content are unknown;
 	// otherwise empty. Control characters are escaped.
 	Unverified string `json:"unverified,omitempty"`
@@ -210,6 +213,7 @@ func (s *Server) findAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 
 	order := req.makeOrder(target.PinTarget, out)
 	order.Except = req.except
+	order.Repetition = s.findRepetition(g, req, target.Path)
 	order.MayMeanPath = target.Path == "" && req.mayMeanPath(target.Content.Name)
 	job, err := s.pinner.BeginPin(ctx, g, order)
 	if err != nil {
@@ -294,6 +298,8 @@ func encodePinned(g coord.Known, p coord.Pinned, plain *SealedPin) *Pinned {
 		LeftOut:  p.LeftOut,
 		Problems: p.Problems,
 		Omitted:  p.Omitted,
+
+		HiddenNote: p.HiddenNote,
 
 		Replaced:    p.Replaced,
 		Replacement: p.Replacement,

@@ -82,7 +82,8 @@ func (s *Server) sealAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 	}
 	out.Begin(api.ContentTypeLines)
 	out.Progress(share.Progress{Phase: share.PhaseHashing}) // tells the client that the recovery phrase is stored
-	staged, err := s.cfg.Sealed.Stage(ctx, sealed.StageOptions{Group: g.Name, Path: req.Path, Readers: req.Sealed.Readers, Replace: req.Replace, Hidden: req.Hidden, Progress: out.Progress})
+	staged, err := s.cfg.Sealed.Stage(ctx, sealed.StageOptions{Group: g.Name, Path: req.Path, Readers: req.Sealed.Readers, Replace: req.Replace, Hidden: req.Hidden, Progress: out.Progress,
+		Repetition: s.findRepetition(g, req, req.Path)})
 	if err != nil {
 		return nil, explainSealingError(err, req.Path)
 	}

@@ -51,7 +51,8 @@ type GroupRequest struct {
 	// For backup: replace an existing file. For recover: continue although another member has a longer log.
 	// For invite: the new member can vote immediately. For leave, remove and revoke: continue although the
 	// group becomes less safe or loses the last replica of a content. For restore: continue although the
-	// group is still active, which ends the active group.
+	// group is still active, which ends the active group. For grant: let everyone read the group although a pin has
+	// hidden files.
 	Force    bool   `json:"force,omitempty"`
 	Link     string `json:"link,omitempty"`     // for follow: link to the group
 	Everyone bool   `json:"everyone,omitempty"` // for grant and revoke: grant the role reader to all peers, or revoke it from them, instead of one member
@@ -135,6 +136,8 @@ type Config struct {
 	Aliases *aliases.Book
 	// RestoreSealed restores sealed files with their recovery phrase. It is nil if this program can't start a second peer.
 	RestoreSealed RestoreFunc
+	// UserHome is the user's home directory. It may be empty.
+	UserHome string
 }
 
 // Server answers the operations on groups and their pins.
@@ -152,7 +155,7 @@ func New(cfg Config) *Server {
 	if cfg.Coord == nil {
 		return s
 	}
-	with := coord.PinnerConfig{Library: cfg.Library, Aliases: cfg.Aliases.All, Quote: fault.QuoteForShell}
+	with := coord.PinnerConfig{Library: cfg.Library, Aliases: cfg.Aliases.All, Quote: fault.QuoteForShell, UserHome: cfg.UserHome}
 	if cfg.Sealed != nil {
 		with.Sealed = cfg.Sealed
 	}

@@ -95,6 +95,15 @@ var (
 	RepeatWarned = declare(Kind{area: AreaPin, key: "group.repeat_warned", weight: api.Warn,
 		text:   "in the last run of this repeated pin, {cause}",
 		remedy: "this is shown until the next run; to run it now: {again}"})
+	PinLacksHidden = declare(Kind{area: AreaPin, key: "group.lacks_hidden", weight: api.Warn,
+		text:   "this pin leaves out hidden files{example}, as pins did up to release 0.7.0",
+		remedy: "to include them: {again}"})
+	HomePinLacksHidden = declare(Kind{area: AreaPin, key: "group.home_lacks_hidden", weight: api.Warn,
+		text:   "this pin of a home folder leaves out hidden files{example}",
+		remedy: "if all members may read the keys and passwords in them: {again}"})
+	OpenPinLacksHidden = declare(Kind{area: AreaPin, key: "group.open_lacks_hidden", weight: api.Warn,
+		text:   "this pin leaves out hidden files{example}, and everyone may read its group",
+		remedy: "list them in a .p2pignore file, or let everyone read them too: {again}"})
 	RepeatsUnreadable = declare(Kind{area: AreaPin, key: "group.repeats_unreadable", weight: api.Fail,
 		text:   "no pin is repeated: {cause}",
 		remedy: "make that file readable, or update p2pshare; then restart the daemon"})

@@ -189,7 +189,9 @@ func memberOpCommand(con *console.Console, op, args, short string) *cobra.Comman
 			"ROLE is admin, voter, writer, reader or storage. Without its vote, a member still pins\nand keeps copies."
 	}
 	addGroupFlag(cmd, &req.Group)
-	if op != "grant" {
+	if op == "grant" {
+		cmd.Flags().BoolVar(&req.Force, "force", false, "let everyone read the group even if a pin has hidden files")
+	} else {
 		cmd.Flags().BoolVar(&req.Force, "force", false, "do it even if it endangers the group: see p2pshare group plan")
 	}
 	return cmd

@@ -94,7 +94,7 @@ phrase can open it.`,
 				if err := checkSeveralToPin(cmd, args); err != nil {
 					return err
 				}
-				args, err = dropIgnoredPaths(con, cmd, args, req.Hidden)
+				args, err = dropIgnoredPaths(con, cmd, args)
 				if err != nil {
 					return err
 				}
@@ -126,7 +126,7 @@ phrase can open it.`,
 	flags.StringVar(&replicas, "replicas", "", "keep `N` copies, or all for one on every member (default 3)")
 	flags.BoolVar(&req.Wait, "wait", false, "wait until the copies are made and verified")
 	flags.IntVar(&req.Copies, "copies", 0, "like --wait, but only for the first `K` copies")
-	flags.BoolVar(&req.Hidden, "hidden", false, "include hidden files, also in later versions")
+	flags.BoolVar(&req.Hidden, "hidden", false, "include hidden files even of a shared or home folder, or if everyone may read the group")
 	flags.BoolVar(&req.Adopt, "adopt", false, "count the file that this device shares as its copy")
 	flags.BoolVar(&req.Replace, "replace", false, "pin it even if the name means another file in the group")
 	flags.BoolVar(&req.AllowEmpty, "allow-empty", false, "with --replace: let a folder without files replace one with files")
@@ -283,7 +283,10 @@ func noteOmitted(con *console.Console, d *groups.Pinned) {
 	if len(d.Omitted) >= share.ProblemsMax {
 		list += " and perhaps more"
 	}
-	con.PrintNote("in no copy of %s: %s; --hidden includes hidden files, but not ignored ones or p2pshare's own", share.Escape(d.Path), share.Escape(list))
+	if d.HiddenNote != "" {
+		list += "; " + d.HiddenNote
+	}
+	con.PrintNote("in no copy of %s: %s", share.Escape(d.Path), share.Escape(list))
 }
 
 func listUnreadable(d *groups.Pinned) api.Problems {

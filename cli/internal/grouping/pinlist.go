@@ -138,7 +138,7 @@ func (l *pinList) readBatch() {
 // from the list.
 func (l *pinList) dropDoubtfulLines(ctx context.Context, use *connect.Session) error {
 	paths := makeAbsolutePaths(slices.Concat(l.judged, l.pending))
-	kept, err := l.con.DropDoubtfulPaths(ctx, share.NamedPaths{Paths: paths, Hidden: l.req.Hidden, ListShared: use.SharedDirs})
+	kept, err := l.con.DropDoubtfulPaths(ctx, share.NamedPaths{Paths: paths, Hidden: true, ListShared: use.SharedDirs})
 	if err != nil {
 		return err
 	}

@@ -58,14 +58,14 @@ func makeAbsolutePaths(whats []string) []string {
 }
 
 // dropIgnoredPaths returns the arguments without the paths that an exclusion covers, unless the user wants them.
-func dropIgnoredPaths(con *console.Console, cmd *cobra.Command, whats []string, hidden bool) ([]string, error) {
+func dropIgnoredPaths(con *console.Console, cmd *cobra.Command, whats []string) ([]string, error) {
 	s, err := config.Read(con, cmd)
 	if err != nil {
 		return nil, err
 	}
 
 	paths := makeAbsolutePaths(whats)
-	kept, err := con.ChooseWholePaths(cmd.Context(), share.NamedPaths{Paths: paths, Hidden: hidden, ListShared: overlap.NewLister(con, s)})
+	kept, err := con.ChooseWholePaths(cmd.Context(), share.NamedPaths{Paths: paths, Hidden: true, ListShared: overlap.NewLister(con, s)})
 	if err != nil {
 		return nil, err
 	}

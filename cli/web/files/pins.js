@@ -24,7 +24,7 @@ export async function choosePin(group, sealed) {
 /**
  * makeQuestion turns a refusal into a question, with the fields by which the request agrees. Other errors give nothing.
  * @param {{ kind?: string, values?: { peer?: string } }} error
- * @param {{ group: string, replace?: boolean, ask?: boolean, allow_empty?: boolean }} request
+ * @param {{ group: string, replace?: boolean, ask?: boolean, allow_empty?: boolean, hidden?: boolean }} request
  * @param {string} name
  * @returns {Question | undefined}
  */
@@ -35,6 +35,8 @@ function makeQuestion({ kind, values }, request, name) {
   if (isOfOtherDevice) return { title, means: t.belongsTo(nameOwner(values)) + ' ' + t.takeNameMeans, yes: t.replaceYes, change: { replace: true, ask: false } }
   if (isConflict) return { title, means: t.replaceInGroupMeans, yes: t.replaceYes, change: { replace: true } }
   if (kind === 'pin_other_path' && request.ask) return { title, means: said({ kind }), yes: t.replaceYes, change: { ask: false } }
+  const needsHidden = (kind === 'pin_home_folder' || kind === 'pin_open_group') && !request.hidden
+  if (needsHidden) return { title: t.keepHiddenAsk(name), means: said({ kind }), yes: t.keepCopies, change: { hidden: true } }
   if (kind === 'pin_empty' && !request.allow_empty) return { title: t.keepEmptyAsk(name), means: said({ kind }), yes: t.replaceYes, change: { allow_empty: true } }
 }
 

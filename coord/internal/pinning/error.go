@@ -25,6 +25,9 @@ const (
 	kindEmpty       = "pin_empty"
 	kindPinConflict = "pin_conflict"
 	kindDenied      = "denied"
+
+	kindHomeFolder = "pin_home_folder"
+	kindOpenGroup  = "pin_open_group"
 )
 
 // Errorf returns an Error without a hint. Text from other peers in args must be escaped.

@@ -255,6 +255,7 @@ func (job *Job) recordPin(o PinOptions, index uint64) {
 	job.LeftOut = job.here.leftOut
 	job.Problems = job.here.problems
 	job.Warnings = job.here.warnings
+	job.HiddenNote = job.explainHidden()
 	if job.here.anew {
 		job.Shared = job.here.path
 	}

@@ -22,10 +22,14 @@ type Order struct {
 	MayMeanPath bool
 	Except      content.ID
 
+	Repetition Repetition
+
 	// These fields are set if this peer pins the new state of changed files.
 	renewedName  share.Name
 	renewedIndex report.Expect // log index of the version that is renewed
 	busy         []share.Path  // files that keep changing
+
+	renewedOriginal share.Original // has the choice of hidden files
 }
 
 // seenIndex returns the argument seen of PinName.

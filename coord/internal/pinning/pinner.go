@@ -36,6 +36,8 @@ type Config struct {
 	}
 	Aliases func() map[peer.ID]string
 	Quote   func(string) string
+
+	UserHome string
 }
 
 // pinsWait is the time limit for a fresh answer about some pins. It is enough for an election.

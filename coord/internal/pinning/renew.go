@@ -45,7 +45,8 @@ func (pn *Pinner) renewPin(ctx context.Context, o *ownedPin, p report.Pin) (*Job
 	}
 	before := pn.readInventory(ctx, pn.describeShared(*o, p))
 	order := Order{Target: Target{Path: o.path}, renewedName: name, renewedIndex: report.Expect(b.Index), busy: o.renewals.ListRestless()}
-	order.PathOptions = PathOptions{Replicas: p.Replicas, Expires: p.Expiry(), Hidden: p.Source.OriginalOf(name).Hidden, Adopt: pn.isAdopted(p.ID)}
+	order.PathOptions = PathOptions{Replicas: p.Replicas, Expires: p.Expiry(), Adopt: pn.isAdopted(p.ID)}
+	order.renewedOriginal = p.Source.OriginalOf(name)
 	job, err := pn.beginPinOfPath(ctx, o.group, order)
 	if err != nil {
 		return nil, err

@@ -29,9 +29,9 @@ func (pn *Pinner) prepareTarget(ctx context.Context, g report.Known, order Order
 	if t.IsInGroup && order.Replace {
 		cl := pn.groups.Client(g.ID)
 		t.Content = underMainName(ctx, cl, t.Content)
-		t.Content.Original.Hidden = t.Content.Original.Hidden || pn.replacesOwnHidden(ctx, cl, t.Content)
 	}
-	return t, pathRecord{}, nil
+	err := pn.chooseHiddenOfContent(ctx, g, order, &t)
+	return t, pathRecord{}, err
 }
 
 // checkWithoutPath is for a request that replaces a name, and has found no path of that name. A nightly job whose folder is gone
@@ -75,17 +75,6 @@ func (pn *Pinner) describeForPin(sh share.Share) PinOptions {
 // isUnlisted reports whether peers find something by its exact name, but not in lists.
 func isUnlisted(scope share.Scope) bool { return scope.Unlisted && !scope.ByID }
 
-// replacesOwnHidden reports whether o takes the place of a version that this device has pinned with its hidden files. That choice
-// holds for later versions. If another device has made it, that device's kept version records it.
-func (pn *Pinner) replacesOwnHidden(ctx context.Context, cl Client, o PinOptions) bool {
-	if o.Kind != report.KindDir || o.Name == "" {
-		return false
-	}
-	current, err := cl.Resolve(ctx, string(o.Name), wire.ReadFresh)
-	replacesOwn := err == nil && current.ID != o.ID && pn.isSelf(current.By)
-	return replacesOwn && cl.OriginalOf(ctx, o.Name).Hidden
-}
-
 // checkPinnable returns an error if only some peers may download a share. Members might not be among them, and would
 // serve the share to everybody who knows its ID.
 func (pn *Pinner) checkPinnable(sh share.Share) error {
@@ -125,6 +114,8 @@ type pathRecord struct {
 	problems []share.Problem // the first of them
 	warnings []share.Message
 
+	hiddenReason HiddenReason
+
 	isPatched  bool         // it has private copies or earlier versions in place of some files
 	restless   []share.Path // the files among leftOut that kept changing before the members could copy them
 	downloaded content.ID   // content that was downloaded to the path; zero: none, or unknown
@@ -150,11 +141,16 @@ func (pn *Pinner) recordForPin(ctx context.Context, g report.Known, order Order,
 	}
 	pn.running.paths.Store(here.owner, here.path)
 
-	hidden := order.Hidden || (order.renewedName == "" && pn.pinHasHiddenFiles(ctx, g, path, shared))
+	hidden, err := pn.chooseHiddenOfPath(ctx, g, order, path, shared)
+	if err != nil {
+		return Target{}, here, err
+	}
+	here.hiddenReason = hidden.Reason
+
 	earlier := func(ctx context.Context) []share.Indexed {
 		return pn.ListEarlier(ctx, g.ID, cmp.Or(order.renewedName, order.Target.Name, shared.Name, share.Name(filepath.Base(path))), path)
 	}
-	now, warnings, err := pn.records.MakeForPin(ctx, here.owner, path, hidden, share.Backup{Earlier: earlier, Busy: slices.Clone(order.busy)})
+	now, warnings, err := pn.records.MakeForPin(ctx, here.owner, path, hidden.IsIncluded, share.Backup{Earlier: earlier, Busy: slices.Clone(order.busy)})
 	if errors.Is(err, share.ErrRefused) {
 		err = pn.restrictedShareError(err.Error(), path)
 	}
@@ -172,29 +168,7 @@ func (pn *Pinner) recordForPin(ctx context.Context, g report.Known, order Order,
 	here.warnings = warnings
 	here.restless = order.busy
 	_, here.isPatched = pn.records.PatchOf(now)
-	return Target{Content: pn.describeForPin(now), IsUnlisted: isUnlisted(shared.Scope)}, here, nil
-}
-
-// pinHasHiddenFiles reports whether the version of a directory that the group has includes hidden files. If one is kept
-// for this device, that one counts. It is also true if the user shares them with everybody.
-func (pn *Pinner) pinHasHiddenFiles(ctx context.Context, g report.Known, path string, shared share.Share) bool {
-	if info, err := os.Stat(path); err != nil || !info.IsDir() {
-		return false
-	}
-
-	name, _ := share.ParseName(filepath.Base(path)) // an invalid name is refused later
-	name = cmp.Or(shared.Name, name)
-	if pn.records.OptionsOf(shared).Hidden {
-		return true
-	}
-
-	cl := pn.groups.Client(g.ID)
-	if history := cl.History(string(name)); len(history) > 0 && !pn.isSelf(history[0].By) {
-		if kept, found, _ := findKept(ctx, cl, name, pn.self); found { // after an error, the pin fails anyway
-			return kept.Original.Hidden
-		}
-	}
-	return cl.OriginalOf(ctx, name).Hidden
+	return Target{Content: hidden.storeIn(pn.describeForPin(now)), IsUnlisted: isUnlisted(shared.Scope)}, here, nil
 }
 
 // RefuseIfNameSealed returns an error if the owner has a sealed pin with the same base name as what. This check keeps members
