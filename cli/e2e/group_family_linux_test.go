@@ -78,7 +78,7 @@ func TestFolderOutlivesItsLaptopInThreeHomes(t *testing.T) {
 	ann.typeLine(0, makePapers+"; cp -a papers diary; cp -a tool key")
 	plain := ann.describeFiles(".", "papers tool")
 	sealed := ann.describeFiles(".", "diary key")
-	for _, what := range []string{"papers --hidden", "tool", "diary --hidden --sealed --recovery-file words", "key --sealed"} {
+	for _, what := range []string{"papers", "tool", "diary --sealed --recovery-file words", "key --sealed"} {
 		ann.expect(0, "p2pshare pin --wait "+what, "3 of 3 are verified: you can delete")
 	}
 	bob.expect(0, "echo memo >memo; p2pshare pin memo --wait", "you can delete")
@@ -144,8 +144,7 @@ func TestPinKeepsModesAndNamesWhatItLacks(t *testing.T) {
 			ann.checkFiles("back", "papers tool twin", want)
 		}
 		ann.typeLine(0, "rm -rf papers; "+makePapers+"; cp tool twin; chmod 600 twin")
-		ann.expect(0, pin+"papers", "keep your folder")
-		ann.expect(0, pin+"papers --replace --hidden", "2 of 2 are verified: they match")
+		ann.expect(0, pin+"papers", "2 of 2 are verified: you can delete")
 		ann.expect(0, "echo e >papers/.more; "+pin+"papers --replace", "they match")
 		ann.expect(0, pin+"tool --expire 30d", "but they expire")
 		ann.typeLine(0, pin+"twin")

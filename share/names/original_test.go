@@ -15,6 +15,9 @@ func TestOriginalSurvivesAsText(t *testing.T) {
 		{Mode: 0, Modified: time.Date(1965, 1, 2, 3, 4, 5, 6, time.UTC)},
 		{Attrs: list},
 		{Attrs: list, Hidden: true},
+		{Attrs: list, Hidden: true, HiddenRule: HiddenByDefault, LinkedSize: 7, HasGaps: true},
+		{Attrs: list, HiddenRule: HiddenUnshared},
+		{Attrs: list, HiddenRule: HiddenWithheld, LinkedSize: 7},
 	} {
 		for _, text := range []string{o.String(), o.String() + " later"} {
 			if got := ParseOriginal(text); got != o {

@@ -27,7 +27,7 @@ type handout struct {
 // newHandout returns what a command gives out if it is the only one. present has the files at its path, including hidden ones.
 func newHandout(c *command, present files) *handout {
 	h := &handout{command: c, due: present, tolerated: map[content]bool{}, followsEdits: c.verb() == "send" || c.verb() == "pin"}
-	if c.verb() != "send" && !slices.Contains(c.args, "--hidden") {
+	if c.verb() != "send" && c.verb() != "pin" && !slices.Contains(c.args, "--hidden") {
 		maps.DeleteFunc(h.due, func(name string, _ content) bool { return isHidden(name) })
 	}
 	if excluded := c.flagValue("--exclude"); excluded != "" {

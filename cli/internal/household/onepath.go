@@ -42,6 +42,9 @@ type scene struct {
 	isForBob     bool
 	hasPrivate   bool
 	hasHidden    bool
+
+	wasAdded          bool
+	wasPinnedUnshared bool // later versions inherit its hidden files
 }
 
 // RunOnePath is like Run, for a history of several commands on one path.
@@ -155,14 +158,32 @@ func (s *scene) applyStated(h *handout) {
 	if s.hasPrivate {
 		h.exclude(scenePrivate)
 	}
+	if h.command.verb() == "pin" {
+		s.applyShareToPin(h)
+	}
 	hidden := s.readPath()[sceneHidden]
 	if s.hasHidden && hidden != "" && h.command.verb() != "add" {
 		h.tolerated[hidden] = true
 	}
 }
 
+// applyShareToPin keeps the hidden file out of the pin of a shared folder, unless an earlier version may have it.
+func (s *scene) applyShareToPin(h *handout) {
+	isShared := slices.ContainsFunc(s.listOpen("add"), func(add *handout) bool { return !add.mayHaveEnded })
+	s.wasPinnedUnshared = s.wasPinnedUnshared || !isShared
+
+	switch {
+	case !s.wasAdded:
+	case s.wasPinnedUnshared:
+		h.waive(sceneHidden)
+	default:
+		delete(h.due, sceneHidden)
+	}
+}
+
 // noteStated records the flags of an add. An exclusion may or may not reach what was handed out before it.
 func (s *scene) noteStated(add *command) {
+	s.wasAdded = true
 	s.isForBob = s.isForBob || add.flagValue("--to") != ""
 	s.hasHidden = s.hasHidden || slices.Contains(add.args, "--hidden")
 	if root := add.flagValue("--exclude"); root != "" {

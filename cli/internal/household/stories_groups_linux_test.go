@@ -154,7 +154,7 @@ func TestPinSaysWhyTheOriginalIsNeeded(t *testing.T) {
 		w.createGroup(ann, nas)
 		nas.switchOff()
 		w.saveFile(ann, "papers/a", "a")
-		w.saveFile(ann, "papers/.hidden", "b")
+		w.saveAll(ann, "papers/.p2pignore=draft papers/draft=b")
 		w.refute(w.expect(ann, exitDone, "pin papers", "keep your folder"), "until they have it")
 
 		path := w.saveFile(ann, "photo.jpg", "photo")

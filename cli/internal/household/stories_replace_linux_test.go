@@ -49,12 +49,10 @@ func TestTwoDevicesPinTheSameNameEveryNight(t *testing.T) {
 		w.answerOnce(bob, pinDocs, `belongs to .*ann[^$]*Take the name\?`, "", exitRefused)
 		w.expectSecondNames(nas, 0)
 		w.answerOnce(bob, pinDocs, `Take the name\?`, "y", exitDone)
-		w.saveFile(ann, "docs/.secret", "secret")
-		w.expect(bob, exitDone, pinDocs+"--hidden")
 		var kept string
 		for night := range 2 {
 			w.saveFile(ann, "docs/ann", fmt.Sprint("night ", night))
-			w.expect(ann, exitDone, pinDocs, "belonged to "+bob.id, `this version changes 1 file \(7 B\)$`, "in no copy of .*: .secret")
+			w.expect(ann, exitDone, pinDocs, "belonged to "+bob.id, `this version changes 1 file \(7 B\)$`)
 			w.expectSecondNames(nas, 1)
 			kept = w.capture(bob, pinDocs, "belonged to "+ann.id+`.* pinned as (\S+)`)
 			w.expectSecondNames(nas, 1)

@@ -134,6 +134,8 @@ func TestGoingBackKeepsHiddenFilesInLaterVersions(t *testing.T) {
 		tellStory(t, func(w *world) {
 			ann, bob := w.addServer("ann"), w.addServer("bob")
 			w.createGroup(ann, bob)
+			w.saveFile(ann, "docs/a.txt", "0")
+			w.expect(ann, exitDone, "add docs") // so the first unencrypted version gets no hidden files
 			first := w.pinNight(ann, "1", pin)
 			w.saveFile(ann, "docs/.key", "key")
 			w.pinNight(ann, "2", pin+"--hidden")
