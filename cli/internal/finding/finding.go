@@ -144,6 +144,11 @@ func IsAboutDamage(f api.Finding) bool {
 	return f.Check == AreaDamage || f.Check == AreaTrust || GroupDamaged.Is(f)
 }
 
+// IsAboutHidden reports whether f is about a pin that leaves out hidden files. Its remedy ends with a command.
+func IsAboutHidden(f api.Finding) bool {
+	return PinLacksHidden.Is(f) || HomePinLacksHidden.Is(f) || OpenPinLacksHidden.Is(f)
+}
+
 // IsAboutBeingAlone reports whether f only says that no other device is known, which is normal for a first device. A cause, such
 // as blocked multicast, has a finding of its own.
 func IsAboutBeingAlone(f api.Finding) bool {

@@ -25,9 +25,10 @@ func TestPinHasHiddenFiles(t *testing.T) {
 }
 
 func TestPinOfASharedFolderFollowsTheShareUntilItIsRepeated(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	tellStory(t, func(w *world) {
-		ann := w.addServer("ann")
-		w.createGroup(ann)
+		ann, nas := w.addServer("ann"), w.addServer("nas")
+		w.createGroup(ann, nas)
 		w.saveAll(ann, "docs/a=1 docs/.env=2")
 		w.expect(ann, exitDone, "add docs")
 		w.expect(ann, exitDone, pinDocs, "in no copy of .*: .env; .* shared without them; --hidden")
@@ -44,9 +45,10 @@ func TestPinOfASharedFolderFollowsTheShareUntilItIsRepeated(t *testing.T) {
 }
 
 func TestPinOfAHomeFolderNeedsTheFlagOnce(t *testing.T) {
+	testset.Long(t, "takes much processor time")
 	tellStory(t, func(w *world) {
-		ann := w.addServer("ann")
-		w.createGroup(ann)
+		ann, nas := w.addServer("ann"), w.addServer("nas")
+		w.createGroup(ann, nas)
 		w.saveAll(ann, "a=1 .ssh/key=2")
 		w.expect(ann, exitRefused, "pin "+ann.dir, "home folder", "add --hidden")
 		w.expect(ann, exitDone, "pin --wait --hidden "+ann.dir)
@@ -72,7 +74,7 @@ func TestOpenGroupGetsHiddenFilesOnlyWithTheFlag(t *testing.T) {
 
 		w.saveAll(ann, "docs/.later=4")
 		w.expect(ann, exitDone, pinDocs, "in no copy of .*later.* everyone may read")
-		again := w.capture(ann, "status", `such as .later[^$]*p2pshare (pin .*)`)
+		again := w.capture(ann, "status", `such as .later.*p2pshare (pin .*)`)
 		w.expect(ann, exitDone, again+" --wait")
 		w.refute(w.expect(ann, exitDone, "status"), "hidden")
 

@@ -57,5 +57,8 @@ func ProblemLine(f api.Finding) string {
 	case finding.AreaReach:
 		return "waits    " + f.Message + "; " + f.Remedy
 	}
+	if finding.IsAboutHidden(f) {
+		return "problem  " + about + f.Message + "; " + f.Remedy
+	}
 	return "problem  " + about + f.Message + ": p2pshare doctor"
 }
