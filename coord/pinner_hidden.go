@@ -6,6 +6,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord/internal/pinning"
 	"github.com/p2pshare/p2pshare/coord/internal/pinset"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -21,13 +22,8 @@ const (
 	RepetitionRuns   = pinning.RepetitionRuns   // no person has made the request
 )
 
-// OwnFolder is a directory that this peer has pinned. Its fields are:
-//
-//	Name, Pin  its name in the group, and the pin of its last version
-//	Original   what the group has stored about that version
-//	Path       its absolute path
-//	HasHome    true if it is or contains a home folder
-type OwnFolder = pinning.OwnFolder
+// OwnFolder is a directory that this peer has pinned. This type is an alias; see package coord/report.
+type OwnFolder = report.OwnFolder
 
 // ListWithoutHidden returns the directories of which this member has pinned the last version without hidden files, unless they
 // follow their share. It also returns all sealed ones. It needs no network.
@@ -73,14 +69,14 @@ func (cl pinningClient) IsOpen(ctx context.Context) (bool, error) {
 	return st.Open, nil
 }
 
-func (cl pinningClient) ListFolders() (list []pinning.OwnFolder) {
+func (cl pinningClient) ListFolders() (list []OwnFolder) {
 	cl.viewOwnState(func(s *pinset.State) {
 		for _, b := range s.Names("") {
 			if b.Kind != KindDir {
 				continue
 			}
 			if p, ok := s.Pin(b.ID); ok {
-				list = append(list, pinning.OwnFolder{Name: share.Name(b.Name), Pin: Pin{ID: p.ID, Expires: p.Expires, Source: p.Source}})
+				list = append(list, OwnFolder{Name: share.Name(b.Name), Pin: Pin{ID: p.ID, Expires: p.Expires, Source: p.Source}})
 			}
 		}
 	})

@@ -43,7 +43,7 @@ type Client interface {
 	// IsOpen reports whether everyone may read the group.
 	IsOpen(context.Context) (bool, error)
 	// ListFolders returns the names of all directories, with the ID, end and source of their pins. Only a member knows them.
-	ListFolders() []OwnFolder
+	ListFolders() []report.OwnFolder
 	// HasLeft reports whether a device has left the group by its own request, and can pin no more. Only a member knows that.
 	HasLeft(device report.Peer) bool
 	// ListLeavers returns the devices for which HasLeft is true.

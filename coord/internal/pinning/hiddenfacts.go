@@ -172,18 +172,9 @@ func HasHomeFolder(dir, own string) bool {
 	})
 }
 
-// OwnFolder is a directory that this device has pinned.
-type OwnFolder struct {
-	Name     share.Name
-	Pin      report.Pin
-	Original share.Original
-	Path     string // absolute
-	HasHome  bool   // it is or contains a home folder
-}
-
 // ListWithoutHidden returns the directories of which this device has pinned the last version without hidden files, unless they
 // follow their share. It also returns all sealed ones, of which it knows nothing. It needs no network.
-func (pn *Pinner) ListWithoutHidden(group report.GroupID) (list []OwnFolder) {
+func (pn *Pinner) ListWithoutHidden(group report.GroupID) (list []report.OwnFolder) {
 	if isMissing(pn.origins.dir) { // this device only stores copies
 		return nil
 	}
