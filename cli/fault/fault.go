@@ -257,6 +257,7 @@ var causes = []struct {
 	{share.ErrUnasked, Unreachable, "unasked", ""}, // explainUnasked sets the hint
 	{report.ErrOnlyLocal, NotFound, KindNotFound, searchFartherRemedy},
 	{share.ErrNotFound, NotFound, KindNotFound, searchFartherRemedy},
+	{share.ErrInGap, Partial, "in_gap", "p2pshare pins NAME lists the versions, and what each one lacks"},
 	{share.ErrPartial, Partial, "partial", "the other files are saved; run the same command again to retry these"},
 	{share.ErrInTheWay, Refused, "in_the_way", "move it away, or save elsewhere with -o PATH"},
 	{share.ErrExists, Refused, KindExists, "save elsewhere with -o PATH"},

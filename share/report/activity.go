@@ -43,6 +43,8 @@ type Activity struct {
 	FromOthers int64 `json:"from_others,omitempty"`
 	// for a download: the downloads that were started together with it; left out: it was started alone
 	Batch Batch `json:"batch,omitzero"`
+	// for the download of a pin: the gaps of its version that concern the requested files; left out: none
+	Gaps *Gaps `json:"gaps,omitempty"`
 }
 
 // Batch identifies the downloads that one action of the user has started.

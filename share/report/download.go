@@ -100,6 +100,9 @@ type Got struct {
 	// true: the publisher has shared this version while a program was still writing the file, or a file of the directory
 	Unfinished bool `json:"unfinished,omitempty"`
 
+	// for a pin: the gaps of its version that concern the requested files; left out: none
+	Gaps *Gaps `json:"gaps,omitempty"`
+
 	// Text is the message of an offer that Peer.Download of package share has received by its code. It is untrusted.
 	Text string `json:"-"`
 }

@@ -19,6 +19,8 @@ const (
 type PinGap struct {
 	Path names.Path `json:"path"` // inside the pinned folder; empty: the pinned file, or a part of the folder whose name can't be stored
 	Kind GapKind    `json:"kind"` // carried: it is from an earlier version; changed: it may be damaged; missing: the version lacks it
+
+	IsFile bool `json:"is_file,omitempty"` // false: it may be a folder
 }
 
 // Concerns reports whether the gap is at, inside or above a path of the pinned folder. The empty path is the whole folder.

@@ -62,6 +62,8 @@ type PinLine struct {
 	// only in GET /pins, for a pin without a verified replica: the newest earlier version of its name that has one
 	Earlier *PinVersion `json:"earlier,omitempty"`
 
+	HasGaps bool `json:"has_gaps,omitempty"` // true: some files could not be read well for this version; GET /pins/versions names them
+
 	Repeat *Repeating `json:"repeat,omitempty"` // how this peer repeats the pin of this name; left out: it does not
 
 	Expires time.Time  `json:"expires,omitzero"` // time at which the pin ends; left out: never
@@ -231,6 +233,7 @@ func pinLines(p coord.Pin, holdings map[coord.Peer]coord.Holding, page coord.Pin
 		line.Name = name
 		line.Date = p.DateOf(i).UTC()
 		line.Sealed = how.sealed[share.Name(name)]
+		line.HasGaps = line.hasGaps(p)
 		if len(how.repeats) > 0 {
 			line.Repeat = how.repeats[share.Name(name).Lookup()]
 		}

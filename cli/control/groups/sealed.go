@@ -41,6 +41,8 @@ type SealedPin struct {
 	// Content ID of an ordinary pin with the same name. Members can read its replicas. Left out: there is none.
 	Readable content.ID `json:"readable,omitzero"`
 	api.Problems
+
+	opened share.Indexed // only in lists
 }
 
 // EarlierSealed describes the version to which a sealed name went back.

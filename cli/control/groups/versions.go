@@ -51,6 +51,11 @@ type PinVersion struct {
 	First      bool `json:"first,omitempty"`      // true: it is the first version of the name, which stays until a person removes it
 
 	Sealed *SealedPin `json:"sealed,omitempty"` // the file or directory of a sealed version that this peer can open; id, kind and size describe what the members see
+
+	// the files that this version does not have as they were; left out: none, or it is sealed, and this peer can't open it
+	Gaps *share.Gaps `json:"gaps,omitempty"`
+
+	original share.Original
 }
 
 // listPinVersions answers GET /pins/versions. The name is a plain one, or that of a sealed directory.
@@ -79,6 +84,7 @@ func (s *Server) listPinVersions(r *http.Request) (PinVersions, error) {
 		err = fault.Errorf(fault.NotFound, "%q is not pinned in %s", share.Escape(string(name)), share.Escape(g.Name)).WithHint("p2pshare pins lists what is pinned")
 		err = s.AddLockedHint(ctx, g.Name, fault.Of(err))
 	}
+	s.addGaps(ctx, versions)
 	return versions, err
 }
 
@@ -105,6 +111,7 @@ func (s *Server) readPinVersions(ctx context.Context, g coord.Known, cl *coord.C
 		line := PinVersion{Date: time.UnixMilli(v.At).UTC(), By: v.By, ID: v.ID, Kind: share.Kind(v.Kind.String()), Size: v.Size, Damaged: v.Damaged,
 			Copies: append([]coord.Peer{}, v.Copies...), Current: v.IsCurrent, Incomplete: len(v.Copies) == 0, Leaving: v.IsRemoved, First: v.IsFirst, Sealed: opened[v.ID]}
 		line.Size = report.SizeWithLinks(v.Size, v.ParseOriginal().LinkedSize)
+		line.original = v.ParseOriginal()
 		if line.Sealed != nil {
 			result.Name = string(line.Sealed.Name)
 		}
@@ -143,7 +150,7 @@ func (s *Server) openSealedVersions(ctx context.Context, g coord.Known, pin shar
 }
 
 func describeSealedPin(p share.Indexed) *SealedPin {
-	return &SealedPin{Name: p.Name, ID: p.ID, Kind: p.Kind, Size: p.Size, Readers: p.Sealed.Head.Readers, Own: p.Sealed.Own}
+	return &SealedPin{Name: p.Name, ID: p.ID, Kind: p.Kind, Size: p.Size, Readers: p.Sealed.Head.Readers, Own: p.Sealed.Own, opened: p}
 }
 
 // plainID returns the ID of the file or directory that a download of the version saves.

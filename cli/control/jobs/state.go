@@ -55,6 +55,7 @@ type transfer struct {
 	beside    string                  // see Transfer.Beside
 	edited    int64                   // see Transfer.Edited
 	tally     share.Tally             // see Transfer.Tally
+	gaps      *share.Gaps             // see Transfer.Gaps
 	asideIn   string                  // see Transfer.SetAsideIn
 
 	targets      []string // paths beside or inside which the download may have partial files
@@ -127,6 +128,7 @@ func (ts *transfers) recordEnd(t *transfer, got share.Got, err error) {
 	t.savedDir = got.Kind == share.KindDir
 	t.edited = got.Edited.Count
 	t.asideIn = got.SetAsideIn
+	t.gaps = got.Gaps.Shorten()
 	if t.content.IsZero() { // the content of an offer is known only after the download
 		t.content = got.ID
 	}
@@ -342,6 +344,7 @@ func (t *transfer) describeTransfer() *Transfer {
 		line.IsDir = t.savedDir
 		line.Edited = t.edited
 		line.SetAsideIn = t.asideIn
+		line.Gaps = t.gaps
 	}
 	line.Tally = t.tally
 	line.Batch = t.req.Batch

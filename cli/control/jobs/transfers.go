@@ -170,6 +170,8 @@ type Transfer struct {
 	Edited int64 `json:"edited,omitempty"`
 	// for a directory that is done: absolute path of the directory in which the replaced files are kept
 	SetAsideIn string `json:"set_aside_in,omitempty"`
+	// for a pin that is done: the gaps of its version that concern the requested files; left out: none
+	Gaps *share.Gaps `json:"gaps,omitempty"`
 	// for an offer: the files that were saved when the last attempt ended; left out: not counted
 	Tally share.Tally `json:"tally,omitzero"`
 	// for a download: the batch from the request; left out: it was started alone
@@ -256,6 +258,9 @@ func (s *Server) serveDownloadRequest(
 // attemptDownload makes one attempt at t, which is not the download of an offer.
 func (s *Server) attemptDownload(ctx context.Context, t *transfer, o share.GetOptions) (share.Got, error) {
 	got, err := s.cfg.Library.Get(ctx, t.what, s.withProgressTracking(t, o))
+	if errors.Is(err, share.ErrGaps) { // the result names them, and no further attempt can help
+		err = nil
+	}
 	if err == nil {
 		s.transfers.forgetTarget(got.Path)
 	}

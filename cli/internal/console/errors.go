@@ -64,7 +64,11 @@ func (c *Console) ReportPartial(what string, p api.Problems, hint string, partia
 
 // ReportPartialUpTo is like ReportPartial, and names at most shownMax files.
 func (c *Console) ReportPartialUpTo(shownMax int, what string, p api.Problems, hint string, partialOK bool) {
-	c.PrintOnStderr("%s", c.errStyle.Red("p2pshare: "+what+": "+human.Problems(p, shownMax)))
+	c.reportShortfall(what+": "+human.Problems(p, shownMax), hint, partialOK)
+}
+
+func (c *Console) reportShortfall(text, hint string, partialOK bool) {
+	c.PrintOnStderr("%s", c.errStyle.Red("p2pshare: "+text))
 	if partialOK {
 		return
 	}

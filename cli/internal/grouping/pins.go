@@ -64,14 +64,20 @@ and --stale does not ask the other members.`,
 			return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
 				names := readMemberNames(con)
 				hasUnopened := false
+				hasGaps := false
 				err := printPins(con, use.Pins(ctx, query), names, explain, func(p groups.PinLine) {
 					note(p.Stale, p.Age)
 					hasUnopened = hasUnopened || p.IsUnopened()
+					hasGaps = hasGaps || p.HasGaps
 					if p.Cut && !cut {
 						cut = true
 						con.PrintNote("the list is not complete: a follower keeps only the beginning")
 					}
 				})
+				if hasGaps {
+					con.Out.Flush() // the note belongs below the list
+					con.PrintNote("a gap is a file that could not be read, or changed while it was read; p2pshare pins NAME names them")
+				}
 				if hasUnopened {
 					con.Out.Flush() // the note belongs below the list
 					con.PrintNote("this device can't open some encrypted pins; %s", groups.AdviseRestore(time.Time{}))
@@ -147,6 +153,9 @@ func pinCopiesText(p groups.PinLine, width int, names memberNames) string {
 func listPinTimes(p groups.PinLine) (times []string) {
 	if !p.Date.IsZero() {
 		times = append(times, "of "+formatVersionDate(p.Date))
+	}
+	if p.HasGaps {
+		times = append(times, "has gaps")
 	}
 	if at := oldestVerificationTime(p); !at.IsZero() {
 		times = append(times, "verified "+human.Span(max(0, time.Since(at).Seconds()))+" ago")

@@ -30,6 +30,7 @@ func (r *sealedRestoreFlags) addFlagsTo(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&r.check, "check", false, "with --sealed: download and verify everything, but save nothing")
 	cmd.Flags().StringVarP(&r.dir, "output", "o", "", "with --sealed: save the files in `DIR` (default: the current folder)")
 	console.AddAtFlag(cmd, "with --sealed: restore each file or folder")
+	config.AddPartialOKFlag(cmd)
 }
 
 // restoreSealed runs p2pshare group restore --sealed.
@@ -96,6 +97,7 @@ func restoreSealedPins(ctx context.Context, con *console.Console, use *connect.S
 		total = "files and folders; some encrypted pins of the group can't be opened now, and may be yours"
 	}
 	complete := 0
+	partial := 0
 	tooNew := 0
 	for _, p := range all {
 		if oldest := findOldestAfter(ctx, use, p, o.at); !oldest.IsZero() {
@@ -103,14 +105,24 @@ func restoreSealedPins(ctx context.Context, con *console.Console, use *connect.S
 			tooNew++
 			continue
 		}
-		if err := restoreSealedPin(ctx, con, use, p, o); err != nil {
+		done, err := restoreSealedPin(ctx, con, use, p, o)
+		if err != nil {
 			if ctx.Err() != nil {
 				return err
 			}
 			con.ReportError(fault.Of(fmt.Errorf("%s: %w", share.Escape(string(p.Name)), err)))
 			continue
 		}
-		complete++
+
+		if done.ProblemCount > 0 {
+			con.ReportPartial(share.Escape(done.Path), done.Unsaved(), "the other files are saved", use.Settings.PartialOK)
+		}
+		con.ReportGaps(done, use.Settings.PartialOK)
+		if done.ProblemCount > 0 || done.Gaps.MayLackFiles() {
+			partial++
+		} else {
+			complete++
+		}
 	}
 	if tooNew == len(all) {
 		return fault.Errorf(fault.NotFound, "no member of %s has a version of that time", share.Escape(k.Name))
@@ -118,6 +130,9 @@ func restoreSealedPins(ctx context.Context, con *console.Console, use *connect.S
 	did := "restored"
 	if o.check {
 		did = "checked"
+	}
+	if partial > 0 {
+		total += fmt.Sprintf("; %d only in part", partial)
 	}
 	con.PrintInfo("%s  %d %s", did, complete, total)
 	return nil
@@ -140,7 +155,7 @@ func findOldestAfter(ctx context.Context, use *connect.Session, p share.Indexed,
 	return oldest.At
 }
 
-func restoreSealedPin(ctx context.Context, con *console.Console, use *connect.Session, p share.Indexed, o sealedRestoreFlags) error {
+func restoreSealedPin(ctx context.Context, con *console.Console, use *connect.Session, p share.Indexed, o sealedRestoreFlags) (*api.Done, error) {
 	if o.check {
 		return checkSealedPin(ctx, con, use, p, share.What{Group: p.Group, Name: p.Name, At: o.at})
 	}
@@ -152,29 +167,30 @@ func restoreSealedPin(ctx context.Context, con *console.Console, use *connect.Se
 	if err == nil {
 		con.PrintSaved(got, false)
 	}
-	return err
+	return got, err
 }
 
 // checkSealedPin verifies p, or the version of it that what.At selects.
-func checkSealedPin(ctx context.Context, con *console.Console, use *connect.Session, p share.Indexed, what share.What) error {
+func checkSealedPin(ctx context.Context, con *console.Console, use *connect.Session, p share.Indexed, what share.What) (*api.Done, error) {
 	if !what.At.IsZero() {
 		found, err := use.Own.Library.Find(ctx, what, share.FindOptions{})
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if found[0].Sealed() == nil {
-			return fault.Errorf(fault.NotFound, "the group no longer has this encrypted pin")
+			return nil, fault.Errorf(fault.NotFound, "the group no longer has this encrypted pin")
 		}
-		p = share.Indexed{Name: p.Name, Sealed: found[0].Sealed(), Holders: found[0].Holders}
+		p = share.Indexed{Name: p.Name, Kind: found[0].Kind, Sealed: found[0].Sealed(), Holders: found[0].Holders, Original: found[0].Original()}
 	}
 	if err := use.Own.Sealed.Verify(ctx, p, nil); err != nil {
-		return err
+		return nil, err
 	}
 	h := p.Sealed.Head
-	con.PrintResult(api.NewDone(share.Got{Name: p.Name, ID: h.ID, Kind: h.Kind, Size: h.Size}),
+	done := api.NewDone(share.Got{Name: p.Name, ID: h.ID, Kind: h.Kind, Size: h.Size, Gaps: use.Own.Library.FetchGaps(ctx, p)})
+	con.PrintResult(done,
 		"verified  %s  %s, encrypted on %s", human.Name(p.Name, h.Kind), human.Size(h.Size), h.Made.Local().Format(time.DateOnly))
 	if !p.IncompleteAt.IsZero() {
 		con.PrintNote("the newer version of %s is incomplete on the devices that are online", formatVersionDate(p.IncompleteAt))
 	}
-	return nil
+	return done, nil
 }

@@ -106,6 +106,7 @@ func versionRow(v groups.PinVersion, names memberNames) []string {
 	if len(v.Damaged) > 0 {
 		facts = append(facts, names.style.Red("damaged")+" on "+names.nameMembers(v.Damaged))
 	}
+	facts = append(facts, describeGaps(v.Gaps, names)...)
 	if v.Sealed != nil {
 		facts = append(facts, "encrypted, "+human.Size(v.Size)+" on each member")
 	}

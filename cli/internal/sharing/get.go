@@ -416,6 +416,10 @@ func newDownloadAttempt(con *console.Console, s *config.Settings, req jobs.GetRe
 			return false, fault.Errorf(fault.Failed, "the running p2pshare stopped in the middle of the stream").
 				WithHint("run the same command again; a download by b3:HASH would have continued")
 		}
+		if err != nil && s.PartialOK && fault.Of(err).Code == fault.Partial {
+			con.PrintError(err)
+			return false, nil
+		}
 		if err != nil {
 			return false, err
 		}
@@ -424,6 +428,7 @@ func newDownloadAttempt(con *console.Console, s *config.Settings, req jobs.GetRe
 		if got.ProblemCount > 0 {
 			con.ReportPartial(share.Escape(got.Path), got.Unsaved(), adviseOnUnsaved(got.Problems), s.PartialOK)
 		}
+		con.ReportGaps(got, s.PartialOK)
 		return got.Shared != nil, nil
 	}
 }

@@ -16,7 +16,7 @@ import { among, visible } from './text.js'
  *   peer?: string, petname?: string, alias?: string, browser?: string, mirror?: string, others?: number, here?: boolean,
  *   from_others?: number,
  *   items?: Item[], count: number, size: number, bytes?: number, text?: string, picked?: {count: number, of?: number, size: number},
- *   tally?: import('./tally.js').Tally, batch?: {id: string, count: number}}} Row
+ *   tally?: import('./tally.js').Tally, batch?: {id: string, count: number}, gaps?: import('./gaps.js').Gaps}} Row
  */
 
 const thumbnailsMax = 4

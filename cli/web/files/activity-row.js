@@ -4,6 +4,7 @@ import { describeFiles, findFolderID, isIncoming, isInPlace, makeIcon, makeMainA
 import { button, h, setChildren, setText } from './dom.js'
 import { makeFold, makeRowIcon } from './fold.js'
 import { makeName } from './folderview-icon.js'
+import { describeGaps, makeGaps } from './gaps.js'
 import { lastName } from './here.js'
 import { locale, t } from './lang.js'
 import { makeMenu } from './menu.js'
@@ -70,7 +71,7 @@ export function makeRow(row, remove) {
       h('div', {}, h('h3', { class: 'title', tabindex: -1 }, row.items ? makeName(nameRow(row)) : name), ' ', h('span', { class: 'meta' }, describeAmount(row))),
       h('div', {}, h('p', { class: 'result ' + chooseLook(row) }, describeResult(row)), ' ', h('span', { class: 'meta hour' }, formatHour(row.time))))
     setChildren(acts, main, menu)
-    setChildren(fold.body, message && messageBox(message), row.items && copier && h('p', { class: 'row' }, copier), ...describeFiles(row),
+    setChildren(fold.body, message && messageBox(message), row.items && copier && h('p', { class: 'row' }, copier), ...makeGaps(row.gaps), ...describeFiles(row),
       makeNote(joinFacts(dayAndClock(row.time), describeAddress(row))), onward?.element)
   }
 
@@ -103,6 +104,7 @@ const mayPoseAsContact = row => row.action === 'receive' && !!row.alias && !row.
 
 /** @type {(row: Row) => string} */
 function chooseLook(row) {
+  if (row.gaps) return 'warn'
   if (describePart(row)) return lacksFiles(row) ? 'warn' : 'good'
   if (row.outcome === 'done') return 'good'
   return row.outcome === 'left' || row.action === 'upload' ? '' : 'warn'
@@ -148,6 +150,8 @@ export function describeResult(row) {
   if (row.outcome === 'unconfirmed' && row.action === 'send') return t.arrivalUnknown(who)
   if (row.outcome === 'unconfirmed' && row.items?.[0].kind === 'dir') return t.filesUploadedTo(who) // perhaps one file many times
   if (row.action === 'upload') return (row.outcome === 'partial' ? t.partlyUploadedTo : t.uploadedTo)(who)
+  const namesGaps = row.gaps && (row.outcome === 'done' || row.gaps.missing || row.gaps.unknown)
+  if (namesGaps) return describeGaps(row.gaps)[0]
   const part = describePart(row)
   const from = mayPoseAsContact(row) ? t.fromNonContact : t.fromAddress
   const reason = t.activityReasons[row.reason] ?? row.cause

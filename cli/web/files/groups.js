@@ -209,7 +209,7 @@ function makePin(group, p) {
       health.className = 'tag ' + (unconfirmed ? 'warn' : healths[p.health] ?? 'warn')
       bar.hidden = p.health !== 'copying' || !p.total
       if (p.total) bar.value = p.done / p.total
-      setText(meta, [p.date && dayAndClock(p.date), size(p.size), secret ? t.isSealed : t.isReadable, t.copiesReady(p.verified, p.wanted), p.eta_s ? t.left(span(p.eta_s)) : '', need(p), ...describeRepeat(p.repeat)].filter(Boolean).join(' · '))
+      setText(meta, [p.date && dayAndClock(p.date), size(p.size), secret ? t.isSealed : t.isReadable, p.has_gaps && t.hasGaps, t.copiesReady(p.verified, p.wanted), p.eta_s ? t.left(span(p.eta_s)) : '', need(p), ...describeRepeat(p.repeat)].filter(Boolean).join(' · '))
       inviting.hidden = !p.lack || p.health === 'ok' || !group().can_invite
       stop.hidden = !group().can_pin
       const all = [...(p.copies ?? []).map(c => ({ ...c, there: true })), ...(p.absent ?? []).map(peer => ({ peer }))]

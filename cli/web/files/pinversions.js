@@ -2,6 +2,7 @@
 
 import { one } from './api.js'
 import { $, button, h, show } from './dom.js'
+import { makeGaps } from './gaps.js'
 import { here, pathIn } from './here.js'
 import { t } from './lang.js'
 import { showChoice } from './pictures.js'
@@ -19,6 +20,7 @@ import { get } from './transfers.js'
  * @property {string} by
  * @property {string[]} copies the members that are online and have all of it
  * @property {boolean} [current]
+ * @property {import('./gaps.js').Gaps} [gaps]
  */
 
 /**
@@ -45,7 +47,7 @@ function makeVersion(pin, name, v) {
   const needsPhrase = !v.what && v.copies.length > 0
   const unlock = () => askToRestore({ pin, at: v.date, dir: pathIn(here.folder, nameFolder(v.date)) })
   return h('li', { class: 'item' },
-    h('div', { class: 'text' }, h('p', {}, date), h('p', { class: 'meta' }, meta.filter(Boolean).join(' · '))),
+    h('div', { class: 'text' }, h('p', {}, date), h('p', { class: 'meta' }, meta.filter(Boolean).join(' · ')), makeGaps(v.gaps)),
     needsPhrase && h('div', { class: 'acts' }, button(t.restoreWithPhraseDots, t.onThing(t.restoreWithPhrase, date), unlock)),
     v.what && h('div', { class: 'acts' },
       content.kind === 'dir' && Object.assign(button(t.lookInside, t.onThing(t.lookInside, date), choose), { className: 'plain' }),

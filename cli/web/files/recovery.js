@@ -2,12 +2,13 @@
 
 import { post } from './api.js'
 import { $, act, button, h, openDialog, show } from './dom.js'
+import { makeGaps } from './gaps.js'
 import { here, lastName, revealer } from './here.js'
 import { t } from './lang.js'
 import { among, size, visible } from './text.js'
 import { said } from './words.js'
 
-/** @typedef {{ event: string, name: string, path: string, size: number, done?: number, total?: number, problem_count?: number, error?: object }} Line */
+/** @typedef {{ event: string, name: string, path: string, size: number, done?: number, total?: number, problem_count?: number, gaps?: object, error?: object }} Line */
 
 /** @typedef {{ dir: string, pin?: string, at?: string }} Selection where to save, and which version of which pin; default: the newest of all */
 
@@ -58,6 +59,6 @@ function makeOutcome(line) {
   return h('li', { class: 'item' },
     h('div', { class: 'text' }, h('p', {}, h('bdi', {}, name)),
       line.path && h('p', { class: 'meta' }, size(line.size) + ' · ' + t.savedAs(among(line.path))),
-      problem && h('p', { class: 'bad' }, problem)),
+      problem && h('p', { class: 'bad' }, problem), makeGaps(line.gaps)),
     line.path && revealer(() => line.path, name))
 }

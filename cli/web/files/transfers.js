@@ -7,6 +7,7 @@ import { browseElsewhere } from './browse.js'
 import { $, alarm, ask, button, h, keyed, pages, remover, setText, tell } from './dom.js'
 import { makeFold } from './fold.js'
 import { fileIcon, makeName } from './folderview-icon.js'
+import { describeGaps } from './gaps.js'
 import { here, lastName, opener, revealer, setTarget } from './here.js'
 import { t } from './lang.js'
 import * as library from './library.js'
@@ -189,7 +190,10 @@ function title(one) {
 const withPick = one => ({ ...one, picked: one.state === 'done' ? offerOf(one)?.picked : undefined })
 
 /** @type {(one: any) => string} */
-const describeArrival = one => describePart(one) ? title(one) + ': ' + describePart(withPick(one)) : t.isHere(title(one))
+function describeArrival(one) {
+  const shortfall = describePart(one) ? describePart(withPick(one)) : describeGaps(one.gaps)[0]
+  return shortfall ? title(one) + ': ' + shortfall : t.isHere(title(one))
+}
 
 /** @type {(one: any) => string} */
 const describeFailure = one => one.members ? describeArrival(one) : t.didNotCome(title(one), said(one.error))
@@ -359,9 +363,9 @@ function makeDown(one) {
       const live = isLive(one)
       setText(name, title(one))
       element.className = one.state
-      const part = describePart(withPick(one))
+      const part = describePart(withPick(one)) || describeGaps(one.gaps).join(' · ')
       setText(result, part || t.receivedFrom(''))
-      result.className = lacksFiles(withPick(one)) ? 'warn' : 'good'
+      result.className = lacksFiles(withPick(one)) || one.gaps ? 'warn' : 'good'
       result.hidden = one.state !== 'done' && !part
       bar.hidden = !live
       bar.setAttribute('aria-label', title(one))
@@ -446,7 +450,7 @@ const ways = [{
   suitsBatch: true,
 }, {
   text: () => t.tryAgain,
-  fits: (one, kind) => !inTheWay.includes(kind),
+  fits: (one, kind) => !inTheWay.includes(kind) && kind !== 'in_gap',
   how: () => ({}),
   suitsBatch: true,
 }]

@@ -14,6 +14,7 @@
 //	folder.go, single.go     update a copy that is there, by the rules of package copies
 //	ownshares.go             protects the user's shares
 //	reshare.go               decides who may download it from this peer
+//	gaps.go                  names the gaps of a pinned version
 //	progress.go              reports its progress to the sources
 //	stay.go                  keeps it seeding after its end, while its swarm needs it
 package download
@@ -220,6 +221,9 @@ func (d *Download) Run(whole context.Context, kind Kind) (Got, error) {
 	if err == nil {
 		d.noteAfterSuccess(ctx, got)
 	}
+	if _, isRestore := kind.(PlainKind); isRestore { // a followed directory would repeat its update for ever
+		err = d.addGapsToResult(ctx, &got, err)
+	}
 
 	cancel()
 	d.request.Close()
@@ -244,6 +248,10 @@ func (d *Download) Run(whole context.Context, kind Kind) (Got, error) {
 	}
 	got.Took = time.Since(start)
 	d.addSourcesToResult(&got)
+
+	if err == nil && got.Kind == names.KindDir && got.Gaps.MayLackFiles() {
+		return got, report.ErrGaps
+	}
 	return got, err
 }
 

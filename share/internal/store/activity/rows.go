@@ -122,6 +122,7 @@ func DescribeDownload(o report.GetOptions, got report.Got, err error) report.Act
 
 	a.Items = []report.ActivityItem{describeSaved(got)}
 	a.Size = got.Size
+	a.Gaps = got.Gaps.Shorten()
 	if err != nil && a.Outcome != report.OutcomePartial {
 		a.Items[0] = report.ActivityItem{Name: a.Items[0].Name, Kind: got.Kind, Target: got.Path} // another file may be at that path
 	}

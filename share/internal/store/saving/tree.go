@@ -85,6 +85,9 @@ type Store interface {
 	Saved(local string, f catalog.HashedFile) error
 }
 
+// ErrNoMatch is returned by Survey if the patterns select nothing. It matches ErrNotFound.
+var ErrNoMatch = report.Explainf(report.ErrNotFound, "no file in it matches the patterns")
+
 // Survey reads the complete listing before anything is written. The argument part is the path of the wanted
 // subdirectory; empty: everything. The patterns in includes select files; without patterns, all files are
 // wanted.
@@ -119,7 +122,7 @@ func Survey(j *Job, list *listing.File, part names.Path, includes []string) (*Tr
 		}
 	}
 	if !found && len(include) > 0 {
-		return nil, report.Explainf(report.ErrNotFound, "no file in it matches the patterns")
+		return nil, ErrNoMatch
 	}
 	if !found {
 		return nil, &report.NotInsideError{Path: t.sub}

@@ -27,6 +27,11 @@ func Rebase(list []Pattern, dir, local string) (texts []string) {
 	return texts
 }
 
+// MayMatchBelow reports whether p can match an entry inside the directory at local, which is a path with '/'.
+func (p Pattern) MayMatchBelow(local string) bool {
+	return len(p.rebase(strings.Split(local, "/"), false)) > 0
+}
+
 // rebase returns the rests of a pattern after its first parts have matched the steps. A "**" allows several.
 func (p Pattern) rebase(steps []string, fold bool) (texts []string) {
 	if p.deep {
