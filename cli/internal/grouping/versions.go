@@ -106,7 +106,11 @@ func versionRow(v groups.PinVersion, names memberNames) []string {
 	if len(v.Damaged) > 0 {
 		facts = append(facts, names.style.Red("damaged")+" on "+names.nameMembers(v.Damaged))
 	}
-	facts = append(facts, describeGaps(v.Gaps, names)...)
+	gapsShown := share.ProblemsMax
+	if names.Brief {
+		gapsShown = human.ProblemsShown
+	}
+	facts = append(facts, human.Gaps(v.Gaps, gapsShown)...)
 	if v.Sealed != nil {
 		facts = append(facts, "encrypted, "+human.Size(v.Size)+" on each member")
 	}

@@ -69,6 +69,7 @@ func (d Devices) TransferRow(t jobs.Transfer) []string {
 	if t.Problem != "" {
 		parts = append(parts, t.Problem)
 	}
+	parts = append(parts, Gaps(t.Gaps, ProblemsShown)...)
 	return []string{t.ID, "down", state, transferDoneText(t), Rate(t.Rate), name, strings.Join(parts, "  ")}
 }
 
