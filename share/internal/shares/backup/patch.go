@@ -90,11 +90,20 @@ func (r *Reading) settleHole(ctx context.Context, p *Patch, h *hole, found finds
 		return h.Why
 	}
 	p.Problems = append(p.Problems, problem)
-	p.Gaps = append(p.Gaps, report.PinGap{Path: h.Path, Kind: cmp.Or(problem.Gap, report.GapMissing)})
+	p.Gaps = append(p.Gaps, report.PinGap{Path: h.Path, Kind: cmp.Or(problem.Gap, report.GapMissing), IsFile: r.isFile(h)})
 	if found.isCarried {
 		p.Gaps = append(p.Gaps, found.gaps...)
 	}
 	return nil
+}
+
+// isFile is false if the kind of the hole is unknown.
+func (r *Reading) isFile(h *hole) bool {
+	if r.root == nil {
+		return false
+	}
+	info, err := r.root.Stat(h.Local)
+	return err == nil && info.Mode().IsRegular()
 }
 
 // MergeEntries returns the listing of the version. entries are those that the walk has visited.

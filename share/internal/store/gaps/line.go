@@ -2,7 +2,7 @@
 //
 // Such a line has a path that no listing can contain, so that earlier releases pass it on and ignore it:
 //
-//	{"path":".gaps.p2p-part/carried/books/ledger.db","mtime":0,"mode":0}
+//	{"path":".gaps.p2p-part/carried/books/ledger.db","mtime":0,"mode":256}
 package gaps
 
 import (
@@ -22,6 +22,8 @@ const (
 	AfterLines = linesDir + "0"
 
 	linesDir = names.Path(disk.PartialPrefix + "gaps" + disk.PartialSuffix)
+
+	fileMode = 0o400 // marks the gap of a file; a line without a mode may be that of a folder
 )
 
 // FormatLines returns the sorted lines of the gaps. If a path is too long for its line, a folder above it has the gap.
@@ -32,12 +34,18 @@ func FormatLines(list []report.PinGap) (lines []disk.Attrs) {
 		for err != nil {
 			text = path.Dir(text)
 			p, err = names.ParsePath(text)
+			g.IsFile = false
 		}
-		lines = append(lines, disk.Attrs{Path: p})
+
+		line := disk.Attrs{Path: p}
+		if g.IsFile {
+			line.Mode = fileMode
+		}
+		lines = append(lines, line)
 	}
 
-	slices.SortFunc(lines, func(a, b disk.Attrs) int { return cmp.Compare(a.Path, b.Path) })
-	return slices.Compact(lines)
+	slices.SortFunc(lines, func(a, b disk.Attrs) int { return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Mode, b.Mode)) })
+	return slices.CompactFunc(lines, func(a, b disk.Attrs) bool { return a.Path == b.Path })
 }
 
 // ParseLine returns the gap of a line. ok is false if the line describes something else. A kind of a later release counts as missing.
@@ -45,7 +53,7 @@ func ParseLine(line disk.Attrs) (g report.PinGap, ok bool) {
 	text, ok := strings.CutPrefix(string(line.Path), string(FirstLine))
 	kind, at, _ := strings.Cut(text, "/")
 
-	g = report.PinGap{Path: names.Path(at), Kind: report.GapKind(kind)}
+	g = report.PinGap{Path: names.Path(at), Kind: report.GapKind(kind), IsFile: line.Mode != 0}
 	if g.Kind != report.GapCarried && g.Kind != report.GapChanged {
 		g.Kind = report.GapMissing
 	}

@@ -20,9 +20,9 @@ func TestGapsAreFoundAmongOtherAttributes(t *testing.T) {
 	deep := strings.Repeat(strings.Repeat("d", 200)+"/", 20)
 	written := []report.PinGap{
 		{Path: "photos", Kind: report.GapCarried},
-		{Path: `a "b"/ledger.db`, Kind: report.GapChanged},
+		{Path: `a "b"/ledger.db`, Kind: report.GapChanged, IsFile: true},
 		{Path: "", Kind: report.GapMissing},
-		{Path: names.Path(deep + strings.Repeat("f", 70)), Kind: report.GapMissing},
+		{Path: names.Path(deep + strings.Repeat("f", 70)), Kind: report.GapMissing, IsFile: true},
 	}
 	lines := append(gaps.FormatLines(written), symlinks.FormatLines([]symlinks.Link{{Path: "link", Target: "photos"}})...)
 	for i := range 3000 {
@@ -36,7 +36,7 @@ func TestGapsAreFoundAmongOtherAttributes(t *testing.T) {
 
 	read, err := ReadGaps(io.NewSectionReader(bytes.NewReader(text), 0, int64(len(text))))
 
-	written[3].Path = names.Path(strings.TrimSuffix(deep, "/"))
+	written[3] = report.PinGap{Path: names.Path(strings.TrimSuffix(deep, "/")), Kind: report.GapMissing}
 	if err != nil || !slices.Equal(read, written) {
 		t.Errorf("read %v, %v", read, err)
 	}
