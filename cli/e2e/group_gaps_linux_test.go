@@ -135,7 +135,7 @@ func TestRestoreWithThePhraseNamesGaps(t *testing.T) {
 	ann.pinWithGaps("--sealed --recovery-file words")
 
 	const restore = "p2pshare group restore --sealed --key words "
-	for _, flags := range []string{"-o back", "--check", "--check --at 0s -q"} {
+	for _, flags := range []string{"-o back", "--check", "--check --at today -q"} {
 		ann.expect(12, restore+flags, lacksText+"books/new.db, vault")
 	}
 	ann.expect(0, restore+"-o back --partial-ok", "0 of 1 files and folders; 1 only in part")
