@@ -17,6 +17,8 @@ import (
 
 // PinPathOptions are the options of Client.PinPath. The zero value pins a new name, and does not wait.
 type PinPathOptions struct {
+	Name share.Name // empty: the name of the path's pin; for a first pin, that of its share, or else its last component
+
 	Replicas int       // 0: 3 for a new name, and no change for an existing one; ReplicasAll: one on each member
 	Expires  time.Time // zero: never
 	Hidden   bool      // include hidden files even of a shared or home directory, or if everyone may read the group; also in later versions
@@ -34,8 +36,8 @@ type PinPathOptions struct {
 // the members have copied them, the peer pins their new state. If the name has the last version of another device or path, that
 // version stays pinned under a second name. The Coord must come from Start.
 //
-// Errors: ErrConflict if the name has another content and o.Replace is false; share.ErrRefused for a restricted share, for a
-// directory that needs o.Hidden, and for an empty directory that would replace a full one;
+// Errors: ErrConflict if the name has another content and o.Replace is false; share.ErrRefused for a restricted share, for a path
+// whose pin is encrypted, for a directory that needs o.Hidden, and for an empty directory that would replace a full one;
 // share.ErrNoSpace if the wait ends with too few replicas; and those of Pin.
 func (cl *Client) PinPath(ctx context.Context, path string, o PinPathOptions) (_ Pinned, err error) {
 	ctx, end, err := cl.c.life.Use(ctx)
@@ -57,6 +59,7 @@ type PinnerConfig struct {
 	// Sealed is the index of package sealed, which imports this package.
 	Sealed interface {
 		HasOwn(ctx context.Context, group string, name share.Name) bool
+		PinName(share.Kind, share.Name) (share.Name, error)
 		OpenUnchecked(context.Context, share.Indexed) (share.Indexed, error)
 	}
 	Aliases func() map[peer.ID]string // returns what the members call themselves
@@ -92,7 +95,6 @@ type PinOrder struct {
 	PinPathOptions
 	Target PinTarget
 	Sealed *SealedOrder // nil: the members can read the target
-	Ask    bool         // fail instead of taking the name from another device or path, so that the user can be asked
 	Brief  bool         // without Wait: leave the replicas and the verdict out of the result, which is then faster
 
 	MayMeanPath bool // the target is a content, but the user's text may be that of a path that is gone
@@ -108,7 +110,7 @@ var ErrUnchanged = pinning.ErrUnchanged
 // PinTarget is a path, or else a content.
 type PinTarget struct {
 	Path       string     // absolute
-	Name       share.Name // for Path; empty: the name that the user has given it with add, or else its last component
+	Name       share.Name // for Path: the answer of Pinner.NamePath
 	Content    PinOptions
 	IsInGroup  bool // the content is a pin of the group, or an earlier version
 	IsUnlisted bool // peers find the content only by its exact name or ID
@@ -145,7 +147,6 @@ func (pn *Pinner) BeginPin(ctx context.Context, g Known, o PinOrder) (*PinJob, e
 			IsUnlisted: o.Target.IsUnlisted,
 		},
 		Sealed:      (*pinning.SealedOrder)(o.Sealed), // no copy, because the caller may still set CannotRestore
-		Ask:         o.Ask,
 		Brief:       o.Brief,
 		MayMeanPath: o.MayMeanPath,
 		Except:      o.Except,

@@ -64,7 +64,7 @@ func TestSealedPinWithTooFewMembers(t *testing.T) {
 	}
 }
 
-// If the owner forgets --sealed, pin refuses the name. Otherwise members could read the copy.
+// If the owner forgets --sealed, the path stays encrypted, and pin refuses its name for other paths. Otherwise members could read the copy.
 func TestSealedNameIsNotPinnedInPlainText(t *testing.T) {
 	testset.Long(t, "takes much processor time")
 	t.Parallel()
@@ -73,8 +73,13 @@ func TestSealedNameIsNotPinnedInPlainText(t *testing.T) {
 	_, owner := newOwner(t)
 	nothing := func(api.Event) {}
 	must(o.client[o.ann].Pin(t.Context(), groups.PinRequest{What: dir, Path: dir, Sealed: &groups.SealRequest{Owner: owner}}, nothing))(t)
+	if again := must(o.client[o.ann].Pin(t.Context(), groups.PinRequest{What: dir, Path: dir, Replace: true}, nothing))(t); again.Sealed == nil {
+		t.Errorf("without --sealed, the path is pinned as %s", again.Name)
+	}
+
+	dir, _ = writeTaxes(t, t.TempDir())
 	_, err := o.client[o.ann].Pin(t.Context(), groups.PinRequest{What: dir, Path: dir, Replace: true}, nothing)
-	wantRefused(t, "pin a sealed directory without --sealed", err)
+	wantRefused(t, "pin another directory with a sealed name", err)
 	must(o.client[o.ann].Get(t.Context(), jobs.GetRequest{What: "@office/Taxes", Dir: t.TempDir()}, nil, nothing))(t)
 	if here, err := o.ann.lib.Lookup(dir); err == nil {
 		t.Errorf("the refused directory is shared: %v", here)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/seal"
 )
 
@@ -55,6 +56,15 @@ func (x *Index) Owner() (o Owner, err error) {
 		err = fmt.Errorf("%s: %w", x.ownerPath(), err)
 	}
 	return o, err
+}
+
+// PinName returns the name that a group sees for a sealed file or directory of this peer's owner. Error: ErrNoOwner.
+func (x *Index) PinName(kind share.Kind, name share.Name) (share.Name, error) {
+	o, err := x.Owner()
+	if err != nil {
+		return "", err
+	}
+	return seal.PinName(seal.Key(o.NameKey), kind, name), nil
 }
 
 // SetOwner stores the owner. It does nothing if this owner is set already. Error: ErrOtherOwner.

@@ -1,6 +1,7 @@
 package sealed
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -35,6 +36,9 @@ var (
 type StageOptions struct {
 	Group string // local name of the group
 	Path  string // absolute path of the file or directory to seal
+
+	Name share.Name // what its readers call it; empty: the last component of Path
+
 	// Readers are the peers that can open the content, besides this one and the owner of the recovery phrase.
 	// Nil: those of the version that was sealed last.
 	Readers  []peer.ID
@@ -98,7 +102,7 @@ func (x *Index) Stage(ctx context.Context, o StageOptions) (s Staged, err error)
 	if err != nil {
 		return s, err
 	}
-	name, err := share.ParseName(filepath.Base(o.Path))
+	o.Name, err = share.ParseName(cmp.Or(string(o.Name), filepath.Base(o.Path)))
 	if err != nil {
 		return s, err
 	}
@@ -106,7 +110,7 @@ func (x *Index) Stage(ctx context.Context, o StageOptions) (s Staged, err error)
 	if info.IsDir() {
 		kind = share.KindDir
 	}
-	s.Pin = seal.PinName(seal.Key(owner.NameKey), kind, name)
+	s.Pin = seal.PinName(seal.Key(owner.NameKey), kind, o.Name)
 	s.Dir = x.sealedDir(group, s.Pin)
 	release, ok := x.reserveSealedDir(s.Dir)
 	if !ok {
@@ -211,6 +215,7 @@ func (x *Index) prepareSealedVersion(ctx context.Context, group coord.Known, o S
 	}
 	s.Head.Made = time.Now().UTC().Truncate(time.Second)
 	s.Head.Readers = readers
+	s.Head.Name = o.Name
 	for _, earlier := range []time.Time{chosen.Made, readLastVersion(s.Dir).lastChoice().Made} { // the clock may have been set back
 		if !s.Head.Made.After(earlier) {
 			s.Head.Made = earlier.Add(time.Second)
@@ -282,7 +287,7 @@ func (x *Index) openPinnedVersion(ctx context.Context, o StageOptions, s *Staged
 	}
 	plain, unopened := x.Open(ctx, s.Pinned)
 	if unopened == nil && !plain.Sealed.Own {
-		unopened = replacedError(share.Name(filepath.Base(o.Path)))
+		unopened = replacedError(o.Name)
 	}
 	if unopened == nil {
 		v = version{true, copied, plain.Sealed.Head}

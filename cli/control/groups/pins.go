@@ -37,24 +37,31 @@ type PinRequest struct {
 	Hidden bool `json:"hidden,omitempty"`
 
 	// Encrypts the file or directory at Path, so that members store it without being able to read it. The
-	// answer then always waits for the replicas. Left out: it is not sealed.
+	// answer then always waits for the replicas. Left out: it is sealed only if this peer's pin of that path is.
 	Sealed *SealRequest `json:"sealed,omitempty"`
+
+	// Name for the pin of a path, also for its later versions. Left out: the path keeps the name of its pin. A first pin has the
+	// name of the path's share, or else its last component.
+	Name string `json:"name,omitempty"`
 
 	Now   bool `json:"now,omitempty"`   // for DELETE: delete the replicas now, instead of after a day; for an admin, also those of earlier versions
 	Force bool `json:"force,omitempty"` // for DELETE: also unpin the version of another member, which otherwise fails with the kind pin_other_device
 	Brief bool `json:"brief,omitempty"` // without Wait: leave the replicas and their holders out of the answer, which is then faster
 
-	// true: the client can ask its user, so a request that would replace or unpin another device's version fails with the
-	// kind pin_other_device, and one that would replace the version from another path with pin_other_path
+	// true: the client can ask its user, so a request that would unpin another device's version fails with the
+	// kind pin_other_device. POST ignores it.
 	Ask        bool `json:"ask,omitempty"`
 	AllowEmpty bool `json:"allow_empty,omitempty"` // true: a directory without files may replace one with files
 
 	// Seconds, at least an hour, after which this peer pins the path again, for as long as the name is pinned. It implies "replace",
-	// and the answer is a stream. Left out: an existing repetition goes on.
+	// and the answer is a stream. Without "name", a new repetition gets its own name if another path or member has the usual one.
+	// Left out: an existing repetition goes on.
 	Every float64 `json:"every_s,omitempty"`
 
 	isRepeated bool       // this peer has made the request itself, and no client waits
 	except     content.ID // see coord.PinOrder.Except
+
+	named coord.NamedPin // for a path, once namePath has answered
 }
 
 // Pinned is the answer of POST /pins, or the last event of its stream.
@@ -132,8 +139,6 @@ const (
 	// KindOtherDevice has the values device, with the name for users, and peer. To agree, repeat a POST without Ask, and a
 	// DELETE with Force.
 	KindOtherDevice = "pin_other_device"
-	// KindOtherPath is for a name that this device has pinned from another path. To agree, repeat the request without Ask.
-	KindOtherPath = "pin_other_path"
 	// KindEmpty is for an empty directory that would replace a full one. To agree, repeat the request with AllowEmpty.
 	KindEmpty = "pin_empty"
 )
@@ -203,12 +208,12 @@ func (s *Server) findAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 	if pin, ok := s.findSealedForReplicas(ctx, g, req); ok {
 		req.What = string(pin)
 	}
-	if err := s.pinner.RefuseIfNameSealed(ctx, g, req.What); err != nil {
-		return nil, err
-	}
-	target, err := s.choosePinTarget(ctx, g, c.Client(g.ID), req)
+	target, req, err := s.findNamedTarget(ctx, g, req)
 	if err != nil {
 		return nil, err
+	}
+	if req.named.IsSealed {
+		return s.sealAndPin(ctx, c, req, out)
 	}
 
 	order := req.makeOrder(target.PinTarget, out)
@@ -220,7 +225,8 @@ func (s *Server) findAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 		return nil, err
 	}
 	defer job.Close(ctx)
-	if err := s.recordForRepeats(g, req, encodePinned(g, job.Pinned, nil), out); err != nil || req.isRepeated {
+	naming, err := s.recordForRepeats(g, req, encodePinned(g, job.Pinned, nil), out)
+	if err != nil || req.isRepeated {
 		return nil, err
 	}
 
@@ -242,7 +248,7 @@ func (s *Server) findAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 
 	done := encodePinned(g, job.Pinned, nil)
 	done.Unverified = target.unverified
-	done.Assumed = joinNotes(target.assumed, job.Assumed, job.Unchanged)
+	done.Assumed = joinNotes(target.assumed, naming, job.Assumed, job.Unchanged)
 	for _, m := range job.Warnings {
 		done.Assumed = joinNotes(done.Assumed, m.Text)
 	}
@@ -268,7 +274,7 @@ func (r PinRequest) makeOrder(target coord.PinTarget, out *api.Stream) coord.Pin
 	o.Progress = func(p report.PinProgress) {
 		out.Send(&Copied{ID: p.ID, PinState: pinState(p.PinHealth), Silent: p.Silent, SilentVoter: p.SilentVoter, RoomMade: p.RoomMade})
 	}
-	return coord.PinOrder{PinPathOptions: o, Target: target, Ask: r.Ask, Brief: r.Brief}
+	return coord.PinOrder{PinPathOptions: o, Target: target, Brief: r.Brief}
 }
 
 func encodePinned(g coord.Known, p coord.Pinned, plain *SealedPin) *Pinned {

@@ -20,6 +20,7 @@ type toPin struct {
 	coord.PinTarget
 	unverified string // description of the publishers that use this name; empty if the user knows one of them
 	assumed    string // see share.Meaning.Doubt
+	gonePath   string // the path that the user means, if only its share is left
 }
 
 // choosePinTarget decides what a request means: an existing path, else a share that the user has added, else an entry in the
@@ -111,8 +112,7 @@ func (s *Server) resolvePinTarget(ctx context.Context, req PinRequest) (toPin, e
 		return o, err
 	}
 	if filepath.IsAbs(req.What) {
-		return toPin{}, fault.Errorf(fault.NotFound, `there is no file or folder "%s" here, so nothing new was pinned`, share.Escape(req.What)).
-			WithHint("check its path, and that its disk is mounted").OfKind(fault.KindNotShared)
+		return toPin{}, explainMissingPath(req.What)
 	}
 
 	m, err := s.cfg.Library.Interpret(ctx, req.What, share.InterpretOptions{Literal: req.Literal, Peers: s.cfg.Peers})
@@ -163,6 +163,11 @@ func (s *Server) resolvePinTarget(ctx context.Context, req PinRequest) (toPin, e
 	return o, nil
 }
 
+func explainMissingPath(path string) error {
+	return fault.Errorf(fault.NotFound, `there is no file or folder "%s" here, so nothing new was pinned`, share.Escape(path)).
+		WithHint("check its path, and that its disk is mounted").OfKind(fault.KindNotShared)
+}
+
 // explainStrangersFile refuses a text that may be a missing path, and that only strangers use as a name. The error has the one
 // candidate, so that a client can ask its user.
 func explainStrangersFile(typed string, c share.Candidate) error {
@@ -183,6 +188,9 @@ func (s *Server) findOwnPinTarget(what string) (o toPin, found bool, _ error) {
 	}
 
 	o.PinTarget, err = s.pinner.TargetOf(here[0])
+	if filepath.IsAbs(what) {
+		o.gonePath = what
+	}
 	return o, true, err
 }
 
@@ -214,7 +222,7 @@ func (s *Server) findPathToPin(req PinRequest) coord.PinTarget {
 	if !namesOneShare || isMissing(found[0].Path) {
 		return coord.PinTarget{}
 	}
-	return coord.PinTarget{Path: found[0].Path, Name: found[0].Name}
+	return coord.PinTarget{Path: found[0].Path}
 }
 
 func isMissing(path string) bool {

@@ -83,35 +83,45 @@ func (r PinRequest) checkEvery() error {
 	return nil
 }
 
-// recordForRepeats is called as soon as the group has the pin of a path. It begins its repetition if the request asks for that.
-func (s *Server) recordForRepeats(g coord.Known, req PinRequest, done *Pinned, out *api.Stream) error {
+// recordForRepeats is called as soon as the group has the pin of a path. It begins its repetition if the request asks for that. It
+// returns a note for the user about the name.
+func (s *Server) recordForRepeats(g coord.Known, req PinRequest, done *Pinned, out *api.Stream) (note string, _ error) {
 	if done.Path == "" {
-		return nil
+		return "", nil
 	}
 	key := repeating.Key{Group: g.ID.String(), Path: done.Path}
-	for _, j := range s.repeats.Jobs() {
-		if j.Group == key.Group && share.IsSamePlace(j.Path, key.Path) {
-			key = j.Key
-		}
+	before, isRepeated := s.findRepeat(g, done.Path)
+	if isRepeated {
+		key = before.Key
 	}
 
 	version := repeating.Version{Name: done.Name, ID: done.ID, Index: done.Index, Plain: done.ID}
+	isChosen := req.named.Reason == coord.NameIsAsked || req.named.Reason == coord.NameIsOwn
+	version.IsNameSettled = !isRepeated || before.IsUnpinned || before.Version.IsNameSettled || isChosen
 	if done.Sealed != nil {
 		version.Plain = done.Sealed.ID
 		version.IsSealed = true
-	}
-	if req.Every == 0 {
-		s.repeats.RecordPin(key, version, listRunWarnings(done))
-		return nil
+		version.PlainName = string(done.Sealed.Name)
 	}
 
-	span := time.Duration(req.Every * float64(time.Second))
-	if err := s.repeats.Begin(key, span, version, listRunWarnings(done)); err != nil {
-		return fmt.Errorf("pinned, but it will not be repeated: %w", err)
+	warnings := listRunWarnings(done)
+	if req.isRepeated && req.named.Reason == coord.NameIsOwn {
+		warnings = append(warnings, req.named.Note)
 	}
-	out.Begin(api.ContentTypeLines)
-	out.Send(&RepeatBegun{Repeating{Group: g.Name, Path: key.Path, Every: req.Every, Sealed: version.IsSealed}})
-	return nil
+
+	if req.Every == 0 {
+		s.repeats.RecordPin(key, version, warnings)
+	} else {
+		span := time.Duration(req.Every * float64(time.Second))
+		if err := s.repeats.Begin(key, span, version, warnings); err != nil {
+			return "", fmt.Errorf("pinned, but it will not be repeated: %w", err)
+		}
+		out.Begin(api.ContentTypeLines)
+		out.Send(&RepeatBegun{Repeating{Group: g.Name, Path: key.Path, Every: req.Every, Sealed: version.IsSealed}})
+	}
+
+	before.Key = key
+	return joinNotes(req.named.Note, s.handOverName(g, req.named, done.Name, before)), nil
 }
 
 // listRunWarnings returns what the command pin warns of, for a run that no person watches.
@@ -224,11 +234,7 @@ func (s *Server) ExamineRepeats() (findings []api.Finding) {
 }
 
 func formatPinAgain(j repeating.Job) string {
-	line := "p2pshare pin " + fault.QuoteForShell(j.Path) + " --replace"
-	if j.Version.IsSealed {
-		return line + " --sealed"
-	}
-	return line
+	return "p2pshare pin " + fault.QuoteForShell(j.Path) + " --replace"
 }
 
 func (s *Server) explainOverdue(j repeating.Job) string {

@@ -54,16 +54,11 @@ func (s repeater) Pin(ctx context.Context, j repeating.Job) error {
 	if current.ID != j.Version.ID { // a person has changed the name since, and unchanged files must not undo that
 		req.except = j.Version.Plain
 	}
-	pin := s.findAndPin
-	if j.Version.IsSealed {
-		req.Sealed = &SealRequest{}
-		pin = s.sealAndPin
-	}
 
-	_, err = pin(ctx, s.cfg.Coord, req, new(api.Stream)) // a Stream without a request sends nothing
+	_, err = s.findAndPin(ctx, s.cfg.Coord, req, new(api.Stream)) // a Stream without a request sends nothing
 	switch {
 	case errors.Is(err, coord.ErrUnchanged):
-		s.repeats.RecordPin(j.Key, j.Version, nil)
+		s.repeats.RecordUnchanged(j)
 	case err != nil:
 		return runFailure{text: explainRunFailure(err)}
 	}
@@ -158,7 +153,7 @@ func (s repeater) lookForReplacedVersion(ctx context.Context, cl *coord.Client, 
 
 	if !isKnown && !v.HadCopy && !v.IsSealed && len(versions.List) > 0 {
 		if newest := versions.List[0]; s.isSelf(newest.By) && newest.Index > v.Index { // the files have changed before they were copied
-			seen.Version = repeating.Version{Name: v.Name, ID: newest.ID, Index: newest.Index, Plain: newest.ID}
+			seen.Version = repeating.Version{Name: v.Name, ID: newest.ID, Index: newest.Index, Plain: newest.ID, IsNameSettled: v.IsNameSettled}
 			seen.Cause = "its copy is still being made"
 		}
 	}

@@ -84,10 +84,16 @@ func (s *Server) sealAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 	}
 	out.Begin(api.ContentTypeLines)
 	out.Progress(share.Progress{Phase: share.PhaseHashing}) // tells the client that the recovery phrase is stored
-	staged, err := s.cfg.Sealed.Stage(ctx, sealed.StageOptions{Group: g.Name, Path: req.Path, Readers: req.Sealed.Readers, Replace: req.Replace, Hidden: req.Hidden, Progress: out.Progress,
+	req, err = s.withName(ctx, g, req, req.Path)
+	if err != nil {
+		return nil, err
+	}
+	name := cmp.Or(string(req.named.Name), filepath.Base(req.Path))
+
+	staged, err := s.cfg.Sealed.Stage(ctx, sealed.StageOptions{Group: g.Name, Path: req.Path, Name: req.named.Name, Readers: req.Sealed.Readers, Replace: req.Replace, Hidden: req.Hidden, Progress: out.Progress,
 		Repetition: s.findRepetition(g, req, req.Path)})
 	if err != nil {
-		return nil, explainSealingError(err, req.Path)
+		return nil, explainSealingError(err, name)
 	}
 	defer staged.Release()
 	if staged.Head.ID == req.except {
@@ -97,7 +103,7 @@ func (s *Server) sealAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 	order := req.makeSealedOrder(staged, out)
 	job, err := s.pinner.BeginPin(ctx, g, order)
 	if err != nil {
-		return nil, explainSealedConflict(err, req.Path)
+		return nil, explainSealedConflict(err, name)
 	}
 	defer job.Close(ctx)
 	cl := c.Client(g.ID)
@@ -107,7 +113,8 @@ func (s *Server) sealAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 	}
 	order.Sealed.CannotRestore = begun.Sealed.Ungranted != ""
 	out.Send(begun)
-	if err := s.recordForRepeats(g, req, &begun.Pinned, out); err != nil || req.isRepeated {
+	naming, err := s.recordForRepeats(g, req, &begun.Pinned, out)
+	if err != nil || req.isRepeated {
 		return nil, err
 	}
 
@@ -117,7 +124,7 @@ func (s *Server) sealAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 		return nil, err
 	}
 	done := encodePinned(g, job.Pinned, begun.Sealed)
-	done.Assumed = job.Unchanged
+	done.Assumed = joinNotes(naming, job.Unchanged)
 	return done, s.cfg.Sealed.Unstage(ctx, staged.Dir)
 }
 
@@ -221,21 +228,21 @@ func (s *Server) findSealedForReplicas(ctx context.Context, g coord.Known, req P
 	return pin, pin != what.Name
 }
 
-func explainSealedConflict(err error, path string) error {
+func explainSealedConflict(err error, name string) error {
 	if fault.Of(err).Kind != kindPinConflict {
 		return err
 	}
-	return fault.Errorf(fault.Refused, "another version of %s was pinned while this one was being encrypted", share.Escape(filepath.Base(path))).
+	return fault.Errorf(fault.Refused, "another version of %s was pinned while this one was being encrypted", share.Escape(name)).
 		WithHint("if this one is newer, repeat the command with --replace").OfKind(kindPinConflict)
 }
 
-func explainSealingError(err error, path string) error {
-	name := share.Escape(filepath.Base(path))
+func explainSealingError(err error, name string) error {
+	name = share.Escape(name)
 	switch {
 	case errors.Is(err, sealed.ErrBusy):
 		return fault.Errorf(fault.Refused, "%s is being encrypted already", name).WithKey("error.running", nil).WithHint("p2pshare pins shows the progress")
 	case errors.Is(err, sealed.ErrOtherVersion):
-		return fault.Errorf(fault.Refused, "%s: %s", name, err.Error()).WithHint("pin the new version with --replace; to keep both pinned, rename this one").OfKind(kindPinConflict)
+		return fault.Errorf(fault.Refused, "%s: %s", name, err.Error()).WithHint("pin the new version with --replace; to keep both pinned, give this one another --name").OfKind(kindPinConflict)
 	case errors.Is(err, sealed.ErrUnknownReaders):
 		return fault.Errorf(fault.Refused, "%s", fault.OneLine(err.Error())).WithHint("name all readers with --reader DEVICE, or use --reader none")
 	}

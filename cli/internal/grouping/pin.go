@@ -70,6 +70,10 @@ phrase can open it.`,
 				return console.UsageError(cmd, "--copies must be 1 or more")
 			}
 
+			if err := checkNameFlag(cmd, req, args); err != nil {
+				return err
+			}
+
 			if expire > 0 {
 				req.Expires = time.Now().Add(expire).UTC()
 			} else if cmd.Flags().Changed("expire") && !con.JSON {
@@ -124,6 +128,7 @@ phrase can open it.`,
 
 	flags := cmd.Flags()
 	flags.StringVar(&replicas, "replicas", "", "keep `N` copies, or all for one on every member (default 3)")
+	flags.StringVar(&req.Name, "name", "", "pin the path as `NAME`, also in later versions")
 	flags.BoolVar(&req.Wait, "wait", false, "wait until the copies are made and verified")
 	flags.IntVar(&req.Copies, "copies", 0, "like --wait, but only for the first `K` copies")
 	flags.BoolVar(&req.Hidden, "hidden", false, "include hidden files even of a shared or home folder, or if everyone may read the group")
@@ -137,6 +142,22 @@ phrase can open it.`,
 	sealed.addFlagsTo(cmd)
 	config.AddPartialOKFlag(cmd)
 	return cmd
+}
+
+// checkNameFlag refuses one name for several arguments, which would replace each other.
+func checkNameFlag(cmd *cobra.Command, req groups.PinRequest, args []string) error {
+	if !cmd.Flags().Changed("name") {
+		return nil
+	}
+	if runtime.GOOS == "windows" && !req.Literal {
+		args = console.ExpandWildcards(args)
+	}
+
+	if len(args) > 1 || (args[0] == console.FromStdin && !req.Literal) {
+		return console.UsageError(cmd, "--name needs exactly one path")
+	}
+	_, err := share.ParseName(req.Name)
+	return err
 }
 
 func pinAndPrint(con *console.Console, cmd *cobra.Command, req groups.PinRequest) error {

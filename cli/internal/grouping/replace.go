@@ -28,7 +28,6 @@ type pinClient interface {
 
 // pinOrAsk sends a request. In a terminal, it turns the daemon's objections into questions.
 func pinOrAsk(ctx context.Context, con *console.Console, use pinClient, req groups.PinRequest, on func(api.Event)) (*groups.Pinned, error) {
-	req.Ask = con.IsInteractive()
 	for {
 		done, untold, err := requestPin(ctx, con, use, req, on)
 		warnOfDisplaced(con, untold)
@@ -38,12 +37,6 @@ func pinOrAsk(ctx context.Context, con *console.Console, use pinClient, req grou
 		switch {
 		case e == nil || !con.IsInteractive():
 			return done, err
-		case e.Kind == groups.KindOtherDevice && req.Ask:
-			question = "Take the name? That device's version stays pinned under a second name."
-			req.Ask = false
-		case e.Kind == groups.KindOtherPath && req.Ask:
-			question = "Take the name? The version from there stays pinned under a second name."
-			req.Ask = false
 		case e.Kind == groups.KindEmpty && !req.AllowEmpty:
 			question = "Pin the empty folder as the new version?"
 			req.AllowEmpty = true

@@ -26,7 +26,7 @@ var questions = []struct {
 	{regexp.MustCompile(`^Save the download as`), []string{"", "n"}},
 	{regexp.MustCompile(`^Give the name to`), []string{"", "y"}},
 	{regexp.MustCompile(`^Share (it|them) (on|beyond) this network too\?`), []string{"", "y"}},
-	{regexp.MustCompile(`^(Take the name|Pin the empty folder|Unpin it)`), []string{"", "y"}},
+	{regexp.MustCompile(`^(Pin the empty folder|Unpin it)`), []string{"", "y"}},
 	{regexp.MustCompile(`^Include (it|them) all the same\?`), []string{"y"}}, // the checker expects each named path to be passed on
 	{regexp.MustCompile(`^accept\?`), []string{"y"}},
 }

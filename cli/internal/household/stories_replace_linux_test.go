@@ -46,9 +46,7 @@ func TestTwoDevicesPinTheSameNameEveryNight(t *testing.T) {
 		w.saveFile(ann, "docs/ann", "0")
 		w.expect(ann, exitDone, pinDocs)
 		w.saveFile(bob, "docs/bob", "0")
-		w.answerOnce(bob, pinDocs, `belongs to .*ann[^$]*Take the name\?`, "", exitRefused)
-		w.expectSecondNames(nas, 0)
-		w.answerOnce(bob, pinDocs, `Take the name\?`, "y", exitDone)
+		w.expect(bob, exitDone, pinDocs, "belonged to "+ann.id)
 		var kept string
 		for night := range 2 {
 			w.saveFile(ann, "docs/ann", fmt.Sprint("night ", night))

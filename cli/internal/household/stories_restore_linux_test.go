@@ -70,8 +70,7 @@ func TestTwoFoldersOfOneDeviceHaveTheSameName(t *testing.T) {
 			w.refute(w.expect(ann, exitDone, pin("work")), "another path")
 
 			w.saveFile(ann, "home/docs/db", "home")
-			w.answerOnce(ann, pin("home"), `another path, .*work/docs[^$]*Take the name\?`, "", exitRefused)
-			w.answerOnce(ann, pin("home"), `Take the name\?`, "y", exitDone)
+			w.expect(ann, exitDone, pin("home"), "another path, .*work/docs")
 			var kept string
 			for night := range 2 {
 				w.saveFile(ann, "work/docs/db", fmt.Sprint("night ", night))

@@ -24,17 +24,15 @@ export async function choosePin(group, sealed) {
 /**
  * makeQuestion turns a refusal into a question, with the fields by which the request agrees. Other errors give nothing.
  * @param {{ kind?: string, values?: { peer?: string } }} error
- * @param {{ group: string, replace?: boolean, ask?: boolean, allow_empty?: boolean, hidden?: boolean }} request
+ * @param {{ group: string, replace?: boolean, allow_empty?: boolean, hidden?: boolean }} request
  * @param {string} name
  * @returns {Question | undefined}
  */
 function makeQuestion({ kind, values }, request, name) {
   const title = t.replaceInGroup(name, visible(request.group))
   const isConflict = kind === 'pin_conflict' && !request.replace
-  const isOfOtherDevice = isConflict ? !!values?.peer : kind === 'pin_other_device' && request.ask
-  if (isOfOtherDevice) return { title, means: t.belongsTo(nameOwner(values)) + ' ' + t.takeNameMeans, yes: t.replaceYes, change: { replace: true, ask: false } }
+  if (isConflict && values?.peer) return { title, means: t.belongsTo(nameOwner(values)) + ' ' + t.takeNameMeans, yes: t.replaceYes, change: { replace: true } }
   if (isConflict) return { title, means: t.replaceInGroupMeans, yes: t.replaceYes, change: { replace: true } }
-  if (kind === 'pin_other_path' && request.ask) return { title, means: said({ kind }), yes: t.replaceYes, change: { ask: false } }
   const needsHidden = (kind === 'pin_home_folder' || kind === 'pin_open_group') && !request.hidden
   if (needsHidden) return { title: t.keepHiddenAsk(name), means: said({ kind }), yes: t.keepCopies, change: { hidden: true } }
   if (kind === 'pin_empty' && !request.allow_empty) return { title: t.keepEmptyAsk(name), means: said({ kind }), yes: t.replaceYes, change: { allow_empty: true } }
@@ -45,7 +43,7 @@ const nameOwner = values => values?.peer ? who(values.peer) : t.formerMember
 
 /**
  * sendPinAndAsk repeats a request with the user's answers. It returns nothing if the user cancels.
- * @param {{ group: string, ask: boolean }} request
+ * @param {{ group: string }} request
  * @param {string} name
  * @returns {Promise<any>}
  */
@@ -79,7 +77,7 @@ export async function unpin(request, name) {
 
 // pin pins a file, and returns the answer, or nothing if the user cancels.
 export async function pin(request, name) {
-  const made = await sendPinAndAsk({ ...request, ask: true }, name)
+  const made = await sendPinAndAsk(request, name)
   if (!made) return
   const held = made.kept?.filter(version => !version.device && !version.path) ?? []
   const leftOut = made.sealed?.problem_count ?? made.left_out
@@ -88,7 +86,8 @@ export async function pin(request, name) {
     made.sealed?.ungranted && t.phraseNeedsAdmin,
     made.sealed?.readable && t.alsoReadable, ...held.map(version => t.mostIsGone(visible(version.name)))].filter(Boolean)
   if (warnings.length) working($('pinning'), name).fail(warnings.join(' '), [])
-  tell(t.copiesKept(name) + (made.unverified ? t.unverifiedName(visible(made.unverified)) : ''))
+  const pinName = made.sealed?.name ?? made.name
+  tell(t.copiesKept(request.path && pinName ? visible(pinName) : name) + (made.unverified ? t.unverifiedName(visible(made.unverified)) : ''))
   return made
 }
 

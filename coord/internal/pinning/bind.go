@@ -99,10 +99,10 @@ func (r *replacer) explainConflict(err error) error {
 	}
 
 	b := conflict.Binding
-	hint := "pin the new version with --replace; to keep both pinned, rename this one"
+	hint := "pin the new version with --replace; to keep both pinned, give this one another --name"
 	var owner share.Values
 	if !pn.isSelf(b.By) {
-		hint = "to keep both, rename yours and pin it again; --replace takes the name"
+		hint = "to keep both, pin yours with another --name; --replace takes the name"
 		if !r.client.HasLeft(b.By) && r.here.downloaded != b.ID {
 			hint += ", and the other one stays pinned under a second name"
 		}

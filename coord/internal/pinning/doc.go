@@ -14,6 +14,8 @@
 //
 // The files on the left collect facts and act. Those on the right decide, by functions of plain values.
 //
+//	NamePath  pathname.go   finds the name that a path has           naming.go
+//	          originindex.go finds the origins of a path
 //	BeginPin  target.go     records the files
 //	          bind.go       writes the pin to the group              again.go
 //	          replace.go    protects the replaced version            precautions.go

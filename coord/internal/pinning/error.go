@@ -21,7 +21,6 @@ type Error struct {
 // The values of Error.Kind that clients act on.
 const (
 	kindOtherDevice = "pin_other_device"
-	kindOtherPath   = "pin_other_path"
 	kindEmpty       = "pin_empty"
 	kindPinConflict = "pin_conflict"
 	kindDenied      = "denied"

@@ -59,11 +59,27 @@ func (pn *Pinner) beginPinOfPath(ctx context.Context, group report.GroupID, orde
 	if err != nil {
 		return nil, err
 	}
-	if err := pn.RefuseIfNameSealed(ctx, g, order.Target.Path); err != nil {
+
+	order.Target.Name, err = pn.nameReadablePin(ctx, g, order)
+	if err != nil {
 		return nil, err
 	}
-
 	return pn.BeginPin(ctx, g, order)
+}
+
+// nameReadablePin returns the main name for an order of PinPath, or for a renewal. Neither can seal a path.
+func (pn *Pinner) nameReadablePin(ctx context.Context, g report.Known, order Order) (share.Name, error) {
+	if order.renewedName != "" {
+		second, _ := ParseSecondName(string(order.renewedName))
+		name := cmp.Or(second.base, order.renewedName)
+		return name, pn.RefuseIfNameSealed(ctx, g, string(name))
+	}
+
+	named, err := pn.NamePath(ctx, g, NameRequest{Path: order.Target.Path, Asked: PathPin{Name: order.Name}})
+	if err == nil && named.IsSealed {
+		err = errCannotSeal(named.Name, g)
+	}
+	return named.Name, err
 }
 
 // ErrUnchanged means that the target has the content Order.Except.
@@ -111,6 +127,9 @@ func (job *Job) repeatSealedPin(ctx context.Context) error {
 
 	refuse := func(context.Context, report.Binding) error { return wire.ErrConflict }
 	index, _, err := PinName(ctx, job.client, o, job.order.seenIndex(), false, job.order.Replace, refuse)
+	if !isCertainFailure(ctx, err) { // the files may have been moved to this path
+		job.recordOrigin(o)
+	}
 
 	job.recordPin(o, index)
 	job.owned = newOwnedPin(job.client.GroupID(), o.Name, o.ID, "")
@@ -233,7 +252,7 @@ func (pn *Pinner) bindName(ctx context.Context, job *Job, r *replacer) (previous
 		return previous, err
 	}
 
-	r.recordOrigin()
+	job.recordOrigin(o)
 	job.owned = newOwnedPin(r.group, o.Name, o.ID, job.here.path)
 	if err != nil && pn.owned.get(job.owned.key()) == nil {
 		pn.ownPin(ctx, job.owned, false)

@@ -17,7 +17,6 @@ type Order struct {
 	PathOptions
 	Target      Target
 	Sealed      *SealedOrder // nil: the members can read the target
-	Ask         bool
 	Brief       bool
 	MayMeanPath bool
 	Except      content.ID
@@ -42,6 +41,8 @@ func (o Order) seenIndex() report.Expect {
 
 // PathOptions are the user's choices for a pin. Their twin is PinPathOptions.
 type PathOptions struct {
+	Name share.Name
+
 	Replicas int
 	Expires  time.Time
 	Hidden   bool

@@ -1,7 +1,9 @@
 package pinning
 
 import (
+	"bytes"
 	"crypto/rand"
+	"path/filepath"
 	"slices"
 
 	"github.com/p2pshare/p2pshare/share"
@@ -15,12 +17,47 @@ const originsMax = 100
 type Origins struct {
 	Salt     string   `json:"salt"`     // keeps members from guessing a path by its second name
 	Versions []Origin `json:"versions"` // the newest first
+
+	// Release 0.7.0 has not stored these fields.
+	Name      share.Name `json:"name,omitempty"`       // in the group
+	PlainName share.Name `json:"plain_name,omitempty"` // what the user calls a sealed pin; empty: it is readable
 }
 
 // Origin is the path of one version.
 type Origin struct {
 	ID   content.ID `json:"id"`
 	Path []byte     `json:"path"` // not a string, because JSON would change one that is no UTF-8
+
+	Target []byte `json:"target,omitempty"` // the last component of the real path, if a link gives it another one
+	Rank   int    `json:"rank,omitempty"`   // of several names that a path has had, the latest has the highest rank
+}
+
+// listKeys returns the last components of both spellings, by which an origin can be found without looking at its disk.
+func (v Origin) listKeys() []string {
+	keys := []string{share.Name(filepath.Base(string(v.Path))).Lookup()}
+	if len(v.Target) > 0 {
+		keys = append(keys, share.Name(v.Target).Lookup())
+	}
+	return keys
+}
+
+// FindNewestFrom returns the last version from the same place as path.
+func (o Origins) FindNewestFrom(path string) (_ Origin, found bool) {
+	isOther := map[string]bool{}
+	for _, v := range o.Versions {
+		earlier := string(v.Path)
+		if !isOther[earlier] && share.IsSamePlace(earlier, path) {
+			return v, true
+		}
+		isOther[earlier] = true
+	}
+	return Origin{}, false
+}
+
+// Has reports whether v is the last record of its version.
+func (o Origins) Has(v Origin) bool {
+	i := slices.IndexFunc(o.Versions, func(other Origin) bool { return other.ID == v.ID })
+	return i >= 0 && bytes.Equal(o.Versions[i].Path, v.Path) && o.Versions[i].Rank == v.Rank
 }
 
 // PathOf returns "" if this device has pinned the version from no path, or too long ago.
@@ -54,12 +91,12 @@ func (o Origins) Respell(path string) string {
 }
 
 // With returns the origins after a further version.
-func (o Origins) With(id content.ID, path string) Origins {
+func (o Origins) With(v Origin) Origins {
 	if o.Salt == "" {
 		o.Salt = rand.Text()
 	}
 	earlier := o.Versions[:min(len(o.Versions), originsMax-1)]
-	o.Versions = slices.Concat([]Origin{{id, []byte(path)}}, earlier)
+	o.Versions = slices.Concat([]Origin{v}, earlier)
 	return o
 }
 

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/node/osfile"
 	"github.com/p2pshare/p2pshare/share"
-	"github.com/p2pshare/p2pshare/share/content"
 )
 
 // Two folders of one device may have the same name. This file tells them apart by their paths.
@@ -27,6 +27,8 @@ type originStore struct {
 
 	mu    sync.Mutex // held while a file is updated
 	added int        // guarded by mu: number of calls of add
+
+	byBase map[string][]string // guarded by mu: names of the files, by Origin.listKeys; nil until it is needed
 }
 
 func (st *originStore) fileOf(key ownedKey) string {
@@ -34,22 +36,25 @@ func (st *originStore) fileOf(key ownedKey) string {
 	return filepath.Join(st.dir, fmt.Sprintf("%x", sum[:16]))
 }
 
-func (st *originStore) read(key ownedKey) (origins Origins) {
-	if osfile.ReadJSON(st.fileOf(key), originsBytesMax, &origins) != nil {
-		return Origins{} // the next version begins a new file
-	}
-	return origins
-}
+func (st *originStore) read(key ownedKey) Origins { return readOrigins(st.fileOf(key)) }
 
-func (st *originStore) add(key ownedKey, id content.ID, path string) error {
+// add records a version of a name. plainName is empty unless it is sealed.
+func (st *originStore) add(group report.GroupID, name, plainName share.Name, v Origin) error {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	st.added++
+	key := ownedKey{group, name.Lookup()}
 	origins := st.read(key)
-	if path == "" || origins.PathOf(id) == path {
+	if len(v.Path) == 0 || (origins.Has(v) && origins.Name == name) {
 		return nil
 	}
-	text, err := json.Marshal(origins.With(id, path))
+
+	st.loadIndex()
+	st.addToIndex(filepath.Base(st.fileOf(key)), v)
+
+	origins.Name = name
+	origins.PlainName = plainName
+	text, err := json.Marshal(origins.With(v))
 	if err != nil {
 		return err
 	}
@@ -112,6 +117,9 @@ func (pn *Pinner) sweepOrigins(ctx context.Context) {
 			}
 			for _, name := range p.Names {
 				delete(unneeded, pn.origins.fileOf(ownedKey{g.ID, share.Name(name).Lookup()}))
+				if second, _ := ParseSecondName(name); second.IsKeptFor(pn.self) {
+					delete(unneeded, pn.origins.fileOf(ownedKey{g.ID, second.base.Lookup()}))
+				}
 			}
 		}
 	}
@@ -158,11 +166,22 @@ func (r *replacer) findOtherFolder(ctx context.Context, last version) (_ *otherF
 
 func (r *replacer) key() ownedKey { return ownedKey{r.group, r.new.Name.Lookup()} }
 
-// recordOrigin is called when the name has the content of the request, or may have it.
-func (r *replacer) recordOrigin() {
-	r.pinner.origins.add(r.key(), r.new.ID, r.pathForUser()) // a full disk must not fail the pin
-}
+// recordOrigin is called when the name o.Name has the content o.ID, or may have it.
+func (job *Job) recordOrigin(o PinOptions) {
+	origins := &job.pinner.origins
+	group := job.client.GroupID()
 
-func (r *replacer) explainOtherPath() error {
-	return Errorf(share.ErrRefused, "%q was pinned from another path, %s", share.Escape(r.nameForUser()), share.Escape(r.other.path)).OfKind(kindOtherPath)
+	path := job.here.path
+	var plainName share.Name
+	if sealed := job.order.Sealed; sealed != nil {
+		path = sealed.Path
+		plainName = sealed.Head.Name
+	}
+
+	v := Origin{ID: o.ID, Path: []byte(path)}
+	if path != "" {
+		v.Target = readTarget(path)
+		v.Rank = origins.findRank(ownedKey{group, o.Name.Lookup()}, path, job.order.renewedName != "")
+	}
+	origins.add(group, o.Name, plainName, v) // a full disk must not fail the pin
 }

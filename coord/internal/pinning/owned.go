@@ -117,7 +117,7 @@ func (pn *Pinner) ownPin(ctx context.Context, o ownedPin, hasCopies bool) {
 func (pn *Pinner) resumeOwnedPin(sh share.Share) {
 	restless, _ := pn.records.PatchOf(sh)
 	for _, g := range pn.groups.Known() {
-		o := newOwnedPin(g.ID, sh.Name, sh.ID, sh.Path)
+		o := newOwnedPin(g.ID, pn.origins.findNameOfRecord(g.ID, sh), sh.ID, sh.Path)
 		o.renewals = ResumeRenewals(restless)
 		o.leftOut = o.renewals.ListRestless()
 		if mayBeFor(sh, g.ID) && pn.owned.get(o.key()) == nil {

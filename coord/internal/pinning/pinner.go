@@ -32,6 +32,7 @@ type Config struct {
 	Library *share.Library
 	Sealed  interface {
 		HasOwn(ctx context.Context, group string, name share.Name) bool
+		PinName(share.Kind, share.Name) (share.Name, error)
 		OpenUnchecked(context.Context, share.Indexed) (share.Indexed, error)
 	}
 	Aliases func() map[peer.ID]string

@@ -11,7 +11,6 @@ import (
 type Replacement struct {
 	Others           []report.Peer // see ListOtherPinners; without the devices that have left
 	IsEditedDownload bool          // the new version is at the path to which this device has downloaded the current one
-	IsOtherFolder    bool          // the last version of this device is from another path, and has not moved from there
 	IsEmptyDir       bool
 	CurrentSize      int64
 
@@ -20,7 +19,6 @@ type Replacement struct {
 	Difference    // from the base
 	IsBaseCurrent bool
 
-	MayAsk      bool // a person can answer a question
 	AllowsEmpty bool
 }
 
@@ -30,7 +28,6 @@ type Objection string
 const (
 	NoObjection Objection = ""
 	OtherDevice Objection = "other_device" // the name belongs to another device
-	OtherPath   Objection = "other_path"   // the name belongs to another folder of this device
 	EmptyDir    Objection = "empty"        // an empty directory would replace a full one
 	NeedsAdmin  Objection = "needs_admin"  // no answer helps
 )
@@ -48,13 +45,8 @@ func JudgeReplacement(r Replacement) Precautions {
 		p.KeepFor = r.Others
 	}
 	replacesFiles := r.removesAnything() || (!r.IsBaseCurrent && r.Size < r.CurrentSize)
-	switch {
-	case r.IsEmptyDir && replacesFiles && !r.AllowsEmpty:
+	if r.IsEmptyDir && replacesFiles && !r.AllowsEmpty {
 		return Precautions{Objection: EmptyDir}
-	case len(p.KeepFor) > 0 && r.MayAsk:
-		return Precautions{Objection: OtherDevice}
-	case r.IsOtherFolder && r.MayAsk:
-		return Precautions{Objection: OtherPath}
 	}
 	return p
 }

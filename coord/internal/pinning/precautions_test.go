@@ -34,7 +34,6 @@ func TestCompareCountsFilesAndBytes(t *testing.T) {
 func TestJudgeReplacement(t *testing.T) {
 	ann := []report.Peer{"ann"}
 	ofAnn := func(r *Replacement) { r.Others = ann }
-	asks := func(r *Replacement) { r.MayAsk = true }
 	downloaded := func(r *Replacement) { r.IsEditedDownload = true }
 	shrunk := func(r *Replacement) { r.Difference = newDifference("a=1 b=2 c=3", "a=1") }
 	empty := func(r *Replacement) {
@@ -56,10 +55,9 @@ func TestJudgeReplacement(t *testing.T) {
 		facts facts
 		want  Precautions
 	}{
-		"an update":                        {facts{asks}, Precautions{}},
-		"another's name in a script":       {facts{ofAnn, shrunk}, Precautions{KeepFor: ann}},
-		"another's name in a terminal":     {facts{ofAnn, asks}, Precautions{Objection: OtherDevice}},
-		"an edited download":               {facts{ofAnn, downloaded, asks}, Precautions{}},
+		"an update":                        {facts{}, Precautions{}},
+		"another's name":                   {facts{ofAnn, shrunk}, Precautions{KeepFor: ann}},
+		"an edited download":               {facts{ofAnn, downloaded}, Precautions{}},
 		"most is gone":                     {facts{shrunk}, Precautions{}},
 		"most of the kept version is gone": {facts{alternates, shrunk}, Precautions{KeepFor: ann}},
 		"empty":                            {facts{empty}, Precautions{Objection: EmptyDir}},

@@ -3,7 +3,6 @@ package pinning
 import (
 	"cmp"
 	"context"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -48,13 +47,8 @@ func (r *replacer) protect(ctx context.Context, b report.Binding) error {
 	}
 
 	precautions := JudgeReplacement(facts)
-	switch precautions.Objection {
-	case EmptyDir:
+	if precautions.Objection == EmptyDir {
 		return r.explainEmpty()
-	case OtherDevice:
-		return r.pinner.explainOtherDevice(r.nameForUser(), facts.Others[0])
-	case OtherPath:
-		return r.explainOtherPath()
 	}
 
 	r.result = report.Replacement{Changes: facts.Changes}
@@ -113,10 +107,10 @@ func (r *replacer) collectFacts(ctx context.Context, b report.Binding, current v
 	pn := r.pinner
 	second, _ := ParseSecondName(b.Name)
 	if second.IsKept() && !second.IsKeptFor(pn.self) {
-		return f, Errorf(share.ErrRefused, "%q is the last version of another device", share.Escape(b.Name)).WithHint("rename yours and pin it again")
+		return f, Errorf(share.ErrRefused, "%q is the last version of another device", share.Escape(b.Name)).WithHint("pin yours with another --name")
 	}
 
-	f = Replacement{CurrentSize: current.Size, MayAsk: r.order.Ask, AllowsEmpty: r.order.AllowEmpty}
+	f = Replacement{CurrentSize: current.Size, AllowsEmpty: r.order.AllowEmpty}
 	others, isBaseOwn := pn.listOtherPinners(ctx, r.client, b)
 	f.Others = slices.DeleteFunc(others, r.client.HasLeft)
 	f.IsEditedDownload = len(f.Others) > 0 && r.isEditedDownload(ctx, b, current)
@@ -148,12 +142,11 @@ func (r *replacer) collectFacts(ctx context.Context, b report.Binding, current v
 			return f, err
 		}
 	}
-	f.IsOtherFolder = r.other != nil
 
 	switch {
 	case !ofSamePath.ID.IsZero():
 		base = ofSamePath
-	case f.IsOtherFolder:
+	case r.other != nil:
 		base = current
 	case isBaseOwn && !base.hasCopies:
 		if complete, found := FindLastComplete(r.versions(), pn.self); found {
@@ -201,7 +194,7 @@ func (r *replacer) pathForUser() string {
 
 func (r *replacer) nameForUser() string {
 	if r.order.Sealed != nil {
-		return filepath.Base(r.order.Sealed.Path)
+		return string(r.order.Sealed.Head.Name)
 	}
 	return string(r.new.Name)
 }

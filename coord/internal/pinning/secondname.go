@@ -40,11 +40,17 @@ type SecondName struct {
 
 // NameKept returns the second name for the last version of a device. alias is what the device calls itself, or "".
 func NameKept(name share.Name, device report.Peer, alias string) share.Name {
-	label := notInLabel().ReplaceAllString(strings.ToLower(alias), "")
+	label := makeLabel(alias)
 	if label != "" {
-		label = label[:min(len(label), labelMax)] + "-"
+		label += "-"
 	}
 	return keptPrefix(name) + share.Name(label+makeTag(string(device)))
+}
+
+// makeLabel returns the form that an alias has within a name. It may be empty.
+func makeLabel(alias string) string {
+	label := notInLabel().ReplaceAllString(strings.ToLower(alias), "")
+	return label[:min(len(label), labelMax)]
 }
 
 // keptPrefix returns the beginning of all results of NameKept for a name.

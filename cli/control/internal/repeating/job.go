@@ -44,6 +44,10 @@ type Version struct {
 	Plain    content.ID `json:"plain"` // of the user's files; it differs from ID if they are sealed
 	IsSealed bool       `json:"sealed,omitempty"`
 	HadCopy  bool       `json:"had_copy,omitempty"` // it was found on another device
+
+	PlainName string `json:"plain_name,omitempty"` // what the user calls a sealed pin; empty: the last component of the path
+	// IsNameSettled is false for a job of release 0.7.0, which may have the name of an earlier repetition.
+	IsNameSettled bool `json:"name_settled,omitempty"`
 }
 
 // IsDue reports whether the present span has had no run. The spans don't move, so a late run delays no further one, and one run

@@ -13,6 +13,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/share/content"
 )
 
 const (
@@ -100,6 +101,15 @@ func (l *List) RecordPin(key Key, v Version, warnings []string) {
 	l.update(key, func(j *Job) { j.recordRun(v, warnings, wallClock()) })
 }
 
+// RecordUnchanged counts a run that has made no version, unless the job was restarted or got a version meanwhile.
+func (l *List) RecordUnchanged(run Job) {
+	l.update(run.Key, func(j *Job) {
+		if j.RanAt.Equal(run.RanAt) {
+			j.recordRun(j.Version, nil, wallClock())
+		}
+	})
+}
+
 func (j *Job) recordRun(v Version, warnings []string, now time.Time) {
 	v.HadCopy = v.ID == j.Version.ID && j.Version.HadCopy
 	j.Version = v
@@ -107,6 +117,14 @@ func (j *Job) recordRun(v Version, warnings []string, now time.Time) {
 	j.AwaitsCopy = true
 	j.Cause = ""
 	j.Warnings = warnings
+}
+
+// Restart makes a job pin its path soon, even if the files have not changed.
+func (l *List) Restart(key Key) {
+	l.update(key, func(j *Job) {
+		j.RanAt = j.Began.Add(-j.Span)
+		j.Version.Plain = content.ID{}
+	})
 }
 
 // End removes the matching jobs, and returns them.

@@ -1,0 +1,323 @@
+package pinning
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
+)
+
+// This file collects the facts from which ChooseName names the pin of a path. It reads none of the user's files, and sends no
+// name of a sealed pin to the group.
+
+// NameRequest asks for the name of a path's pin.
+type NameRequest struct {
+	Path  string // absolute
+	Asked PathPin
+
+	Repetition Repetition
+	Repeated   PathPin      // what the repetition of the path has pinned last; zero: there is none
+	Earlier    []share.Name // the names in the group that earlier repetitions of other paths have
+}
+
+// NamedPin is the answer to a NameRequest.
+type NamedPin struct {
+	PathPin
+	Reason NameReason
+	Note   string // for the user, if the name or the kind may be unexpected
+}
+
+// NamePath returns the name and the kind of a path's pin. It refuses a readable pin under the name of a sealed one.
+func (pn *Pinner) NamePath(ctx context.Context, g report.Known, req NameRequest) (NamedPin, error) {
+	n := &namer{pinner: pn, group: g, client: pn.groups.Client(g.ID), req: req}
+	if err := n.collectFacts(ctx); err != nil {
+		return NamedPin{}, err
+	}
+
+	wanted, reason := ChooseName(n.facts)
+	if err := n.refuseIfSealed(ctx, wanted, reason); err != nil {
+		return NamedPin{}, err
+	}
+	if req.Repetition != KeepsName && reason != NameIsAsked && wanted.Name != "" {
+		if err := n.collectRival(ctx, wanted); err != nil {
+			return NamedPin{}, err
+		}
+	}
+
+	named := NamedPin{}
+	named.PathPin, named.Reason = ChooseName(n.facts)
+	named.Note = n.explainChoice(named, wanted)
+	return named, nil
+}
+
+// namer answers one NameRequest.
+type namer struct {
+	pinner *Pinner
+	group  report.Known
+	client Client
+	req    NameRequest
+
+	kind  share.Kind
+	facts Naming
+	rival string // for the user; set with Naming.Rival
+}
+
+func (n *namer) collectFacts(ctx context.Context) error {
+	pn := n.pinner
+	asked := n.req.Asked
+	if asked.Name != "" {
+		var err error
+		asked.Name, err = parseAskedName(string(asked.Name))
+		if err != nil {
+			return err
+		}
+	}
+
+	n.kind = share.KindFile
+	if info, err := os.Stat(n.req.Path); err == nil && info.IsDir() { // the pin reports an error
+		n.kind = share.KindDir
+	}
+
+	n.facts = Naming{Asked: asked, Repetition: n.req.Repetition}
+	n.facts.BaseName, _ = share.ParseName(filepath.Base(n.req.Path)) // the pin refuses an invalid name
+	shared, _ := pn.records.Find(sharereport.Owner{}, pn.cfg.Library.PathOfShare(n.req.Path))
+	if pn.cfg.Library.IsPublisherOf(shared) { // a download does not name the pin of its path
+		n.facts.ShareName = shared.Name
+	}
+
+	if n.req.Repeated.Name != "" {
+		n.facts.Pins = []PathPin{n.req.Repeated}
+	}
+	for _, origins := range pn.origins.listForPath(n.req.Path) {
+		pin, exists, err := n.findPin(ctx, origins)
+		if err != nil {
+			return err
+		}
+		if exists {
+			n.facts.Pins = append(n.facts.Pins, pin)
+		}
+	}
+	return nil
+}
+
+func parseAskedName(text string) (share.Name, error) {
+	name, err := share.ParseName(text)
+	if err == nil && (IsSecondName(text) || IsSealed(text)) {
+		err = Errorf(wire.ErrInvalid, "%q has the form of a name that p2pshare makes itself", share.Escape(text)).WithHint("choose another name")
+	}
+	return name, err
+}
+
+// findPin returns false if the origins are those of another group, of a second name, or of a name that is no longer pinned.
+func (n *namer) findPin(ctx context.Context, o pathOrigins) (_ PathPin, exists bool, err error) {
+	if o.Name == "" {
+		o.Origins, err = n.completeOldOrigins(ctx, o)
+	}
+	if err != nil || !n.pinner.origins.isFileOf(o.file, n.group.ID, o.Name) || IsSecondName(string(o.Name)) {
+		return PathPin{}, false, err
+	}
+
+	pin := PathPin{cmp.Or(o.PlainName, o.Name), o.PlainName != ""}
+	_, err = n.client.Resolve(ctx, string(o.Name), wire.ReadFresh)
+	if errors.Is(err, wire.ErrNotFound) {
+		_, exists, err = findKept(ctx, n.client, o.Name, n.pinner.self)
+		return pin, exists, err
+	}
+	return pin, err == nil, err
+}
+
+// completeOldOrigins finds the names for origins that release 0.7.0 has stored. It has only hashed the name in the group, and
+// has sealed each path under its last component.
+func (n *namer) completeOldOrigins(ctx context.Context, o pathOrigins) (Origins, error) {
+	var ids []content.ID
+	for _, v := range o.Versions {
+		ids = append(ids, v.ID)
+	}
+	pins, err := n.client.PinsOf(ctx, ids, wire.ReadFresh)
+
+	base, _ := share.ParseName(filepath.Base(o.path)) // it has been pinned, so it is valid
+	sealed, _ := n.nameInGroup(PathPin{base, true})   // empty without a recovery phrase
+	names := []share.Name{base, n.facts.ShareName, sealed}
+	for _, p := range pins {
+		for _, text := range p.Names {
+			second, _ := ParseSecondName(text)
+			names = append(names, cmp.Or(second.base, share.Name(text)))
+		}
+	}
+
+	for _, name := range names {
+		if n.pinner.origins.isFileOf(o.file, n.group.ID, name) {
+			o.Name = name
+		}
+	}
+	if IsSealed(string(o.Name)) && o.Name != base {
+		o.PlainName = base
+	}
+	return o.Origins, err
+}
+
+// nameInGroup returns the name of a pin as the members see it.
+func (n *namer) nameInGroup(pin PathPin) (share.Name, error) {
+	switch {
+	case !pin.IsSealed:
+		return pin.Name, nil
+	case n.pinner.cfg.Sealed == nil:
+		return "", errCannotSeal(pin.Name, n.group)
+	}
+	return n.pinner.cfg.Sealed.PinName(n.kind, pin.Name)
+}
+
+func errCannotSeal(name share.Name, g report.Known) error {
+	return Errorf(share.ErrRefused, "%s is encrypted in %s, and this program can't encrypt its next version", share.Escape(string(name)), share.Escape(g.Name))
+}
+
+// refuseIfSealed also looks at the last component of a new path, because a sealed folder may have been moved there.
+func (n *namer) refuseIfSealed(ctx context.Context, pin PathPin, reason NameReason) error {
+	if pin.IsSealed {
+		return nil
+	}
+
+	err := n.pinner.RefuseIfNameSealed(ctx, n.group, string(pin.Name))
+	if err == nil && reason == NameIsDefault && pin.Name != n.facts.BaseName {
+		err = n.pinner.RefuseIfNameSealed(ctx, n.group, n.req.Path)
+	}
+	return err
+}
+
+// collectRival adds the facts about the name that a repetition wants.
+func (n *namer) collectRival(ctx context.Context, wanted PathPin) error {
+	name, err := n.nameInGroup(wanted)
+	if err != nil {
+		return err
+	}
+	if err := n.findRival(ctx, name); err != nil || n.facts.Rival == NoRival {
+		return err
+	}
+
+	n.facts.FreeName, err = n.findFreeName(ctx, wanted)
+	return err
+}
+
+func (n *namer) findRival(ctx context.Context, name share.Name) error {
+	if n.isRepeatedEarlier(name) {
+		n.facts.Rival = RivalPath
+		n.facts.IsRivalEarlier = true
+		n.rival = "another path that this device repeats"
+		return nil
+	}
+
+	b, err := n.client.Resolve(ctx, string(name), wire.ReadFresh)
+	if errors.Is(err, wire.ErrNotFound) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	members, err := n.client.Members(ctx, wire.ReadFresh)
+	if err != nil {
+		return err
+	}
+
+	self := n.pinner.self
+	pinners := slices.Concat([]report.Peer{b.By}, ListPinners(readPinnersHistory(ctx, n.client, b.Name, b.ID), b.ID))
+	pinners = slices.DeleteFunc(pinners, func(p report.Peer) bool {
+		return p != self && !slices.ContainsFunc(members, func(m report.Member) bool { return m.Peer == p })
+	})
+	origin := n.pinner.origins.read(ownedKey{n.group.ID, name.Lookup()}).PathOf(b.ID)
+	wentBackToOwn := origin != "" && !slices.Contains(pinners, self)
+
+	switch {
+	case len(pinners) > 0 && pinners[len(pinners)-1] != self && !wentBackToOwn:
+		first := pinners[len(pinners)-1]
+		n.facts.Rival = RivalMember
+		n.facts.IsRivalEarlier = n.facts.Repetition == UnsettledRepetition && n.hasPinnedEarlier(ctx, name, first)
+		n.rival = cmp.Or(share.Escape(n.pinner.aliasOf(first)), n.pinner.peerDisplayName(first).String())
+	case origin != "" && !share.IsSamePlace(origin, n.req.Path):
+		n.facts.Rival = RivalPath
+		n.rival = "another path, " + share.Escape(origin)
+	}
+	return nil
+}
+
+func (n *namer) isRepeatedEarlier(name share.Name) bool {
+	return slices.ContainsFunc(n.req.Earlier, func(other share.Name) bool { return other.Lookup() == name.Lookup() })
+}
+
+// hasPinnedEarlier reports whether a member has pinned a name before this device did. Members keep the first version of a name,
+// so both devices get the same answer.
+func (n *namer) hasPinnedEarlier(ctx context.Context, name share.Name, member report.Peer) bool {
+	history := n.client.History(string(name))
+	versions, err := n.client.Versions(ctx, name)
+	if err != nil || len(history) == 0 {
+		return false // the next run asks again
+	}
+
+	var first report.Peer
+	for _, b := range extendHistory(history, versions) {
+		if b.ID.IsZero() { // the name was unpinned
+			break
+		}
+		if b.By == member || b.By == n.pinner.self {
+			first = b.By
+		}
+	}
+	return first == member
+}
+
+// findFreeName returns the first proposal that is unused, or that this path has got before.
+func (n *namer) findFreeName(ctx context.Context, taken PathPin) (share.Name, error) {
+	pn := n.pinner
+	for attempt := 1; ; attempt++ {
+		pin := PathPin{ProposeOwnName(taken.Name, n.kind == share.KindDir, pn.aliasOf(pn.self), attempt), taken.IsSealed}
+		name, err := n.nameInGroup(pin)
+		if err != nil {
+			return "", err
+		}
+		if n.isRepeatedEarlier(name) || n.refuseIfSealed(ctx, pin, NameIsOwn) != nil {
+			continue
+		}
+
+		b, err := n.client.Resolve(ctx, string(name), wire.ReadFresh)
+		if errors.Is(err, wire.ErrNotFound) {
+			return pin.Name, nil
+		}
+		if err != nil {
+			return "", err
+		}
+
+		origin := pn.origins.read(ownedKey{n.group.ID, name.Lookup()}).PathOf(b.ID)
+		if origin != "" && share.IsSamePlace(origin, n.req.Path) {
+			return pin.Name, nil
+		}
+	}
+}
+
+// explainChoice returns the note for the user. wanted is the pin that the path would have got without a rival.
+func (n *namer) explainChoice(named NamedPin, wanted PathPin) string {
+	quote := n.pinner.cfg.Quote
+	name := share.Escape(string(named.Name))
+	isRenamed := func(p PathPin) bool { return p.Name.Lookup() != named.Name.Lookup() }
+
+	switch {
+	case named.Reason == NameIsOwn:
+		taken := share.Escape(string(wanted.Name))
+		return fmt.Sprintf("%s belongs to %s, so this one is pinned as %s; to continue %s instead: p2pshare pin %s --name %s --replace --group %s",
+			taken, n.rival, name, taken, quote(n.req.Path), quote(string(wanted.Name)), quote(n.group.Name))
+	case named.Reason == NameIsAsked && len(n.facts.Pins) > 0 && isRenamed(n.facts.Pins[0]):
+		return fmt.Sprintf("the earlier versions of this path stay under the name %s, until you unpin that", share.Escape(string(n.facts.Pins[0].Name)))
+	case named.IsSealed && !n.req.Asked.IsSealed:
+		return "it is encrypted, like the earlier versions of this path"
+	case named.Reason == NameIsKept && isRenamed(PathPin{Name: cmp.Or(n.facts.ShareName, n.facts.BaseName)}):
+		return fmt.Sprintf("this path keeps the name %s; --name changes that", name)
+	}
+	return ""
+}
