@@ -70,6 +70,17 @@ func (p *program) expectLetter(name, want string) {
 	}
 }
 
+func TestProgramKeepsTheNameOfAPin(t *testing.T) {
+	t.Parallel()
+	_, ann := startOffice(t)
+	_, err := ann.office.PinPath(t.Context(), ann.docs, coord.PinPathOptions{Name: "papers", Replicas: 1})
+	ann.must(err)
+
+	if second, err := ann.pinLetter("draft", true); err != nil || second.Name != "papers" {
+		t.Fatalf("the second pin = %+v, %v", second, err)
+	}
+}
+
 func TestProgramPinsReplacesAndRestoresAFolder(t *testing.T) {
 	t.Parallel()
 	nas, ann := startOffice(t)

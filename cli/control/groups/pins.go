@@ -136,7 +136,7 @@ type (
 
 // The kinds of the errors that a client can turn into a question.
 const (
-	// KindOtherDevice has the values device, with the name for users, and peer. To agree, repeat a POST without Ask, and a
+	// KindOtherDevice has the values device, with the name for users, and peer. To agree, repeat a
 	// DELETE with Force.
 	KindOtherDevice = "pin_other_device"
 	// KindEmpty is for an empty directory that would replace a full one. To agree, repeat the request with AllowEmpty.
