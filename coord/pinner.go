@@ -154,6 +154,12 @@ func (pn *Pinner) BeginPin(ctx context.Context, g Known, o PinOrder) (*PinJob, e
 	})
 }
 
+// NamePath returns the name and the kind of a path's pin, without reading its files. It refuses a readable pin under the name of a
+// sealed one.
+func (pn *Pinner) NamePath(ctx context.Context, g Known, req report.NameRequest) (report.NamedPin, error) {
+	return pn.pins.NamePath(ctx, g, req)
+}
+
 // TargetOf returns the content of a share as a target, or an error if only some peers may download it.
 func (pn *Pinner) TargetOf(sh share.Share) (PinTarget, error) {
 	t, err := pn.pins.TargetOf(sh)

@@ -165,6 +165,9 @@ func TestListThatWasReadDuringASealedPinIsNotReused(t *testing.T) {
 		req := groups.PinRequest{What: last, Path: last, Replicas: 1, Sealed: &groups.SealRequest{Owner: owner}}
 		must(c.Pin(t.Context(), req, func(api.Event) {}))(t)
 	}}, "office", "other")
-	_, err := c.Pin(t.Context(), groups.PinRequest{What: last, Path: last, Replicas: 1}, func(api.Event) {})
+
+	moved := filepath.Join(t.TempDir(), filepath.Base(last)) // at its old path, it would be encrypted again
+	must(0, os.Rename(last, moved))(t)
+	_, err := c.Pin(t.Context(), groups.PinRequest{What: moved, Path: moved, Replicas: 1}, func(api.Event) {})
 	wantRefused(t, "pin a sealed file so that members can read it", err)
 }

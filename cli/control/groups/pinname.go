@@ -10,6 +10,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/internal/repeating"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -58,7 +59,7 @@ func (s *Server) findNamedTarget(ctx context.Context, g coord.Known, req PinRequ
 func (s *Server) refuseOtherName(ctx context.Context, g coord.Known, target toPin) error {
 	named, err := s.namePath(ctx, g, PinRequest{}, target.gonePath)
 	isSamePin := !named.IsSealed && named.Name.Lookup() == target.Content.Name.Lookup()
-	if err != nil || named.Reason != coord.NameIsKept || isSamePin {
+	if err != nil || named.Reason != report.NameIsKept || isSamePin {
 		return err
 	}
 	return explainMissingPath(target.gonePath)
@@ -71,7 +72,7 @@ func (s *Server) withName(ctx context.Context, g coord.Known, req PinRequest, pa
 	}
 
 	req.named, err = s.namePath(ctx, g, req, path)
-	if req.named.Reason == coord.NameIsOwn {
+	if req.named.Reason == report.NameIsOwn {
 		req.except = content.ID{} // the new name needs a version, even if the files have not changed
 		req.Replicas = cmp.Or(req.Replicas, s.findEarlierReplicas(ctx, g, path))
 	}
@@ -79,8 +80,8 @@ func (s *Server) withName(ctx context.Context, g coord.Known, req PinRequest, pa
 }
 
 // namePath returns the name and the kind of the pin of a path.
-func (s *Server) namePath(ctx context.Context, g coord.Known, req PinRequest, path string) (coord.NamedPin, error) {
-	q := coord.NameRequest{Path: path, Asked: coord.PathPin{Name: share.Name(req.Name), IsSealed: req.Sealed != nil}}
+func (s *Server) namePath(ctx context.Context, g coord.Known, req PinRequest, path string) (report.NamedPin, error) {
+	q := report.NameRequest{Path: path, Asked: report.PathPin{Name: share.Name(req.Name), IsSealed: req.Sealed != nil}}
 	own, isRepeated := s.findRepeat(g, path)
 	if isRepeated {
 		q.Repeated = describeRepeatedPin(own)
@@ -88,13 +89,13 @@ func (s *Server) namePath(ctx context.Context, g coord.Known, req PinRequest, pa
 
 	switch isActive := isRepeated && !own.IsUnpinned; {
 	case req.Every > 0 && !isActive:
-		q.Repetition = coord.FirstRepetition
+		q.Repetition = report.FirstRepetition
 	case (req.Every > 0 || req.isRepeated) && !own.Version.IsNameSettled:
-		q.Repetition = coord.UnsettledRepetition
+		q.Repetition = report.UnsettledRepetition
 	}
 
 	for _, j := range s.listOtherRepeats(g, own.Key) {
-		if q.Repetition == coord.FirstRepetition || j.Began.Before(own.Began) {
+		if q.Repetition == report.FirstRepetition || j.Began.Before(own.Began) {
 			q.Earlier = append(q.Earlier, share.Name(j.Version.Name))
 		}
 	}
@@ -117,12 +118,12 @@ func (s *Server) listOtherRepeats(g coord.Known, own repeating.Key) []repeating.
 	})
 }
 
-func describeRepeatedPin(j repeating.Job) coord.PathPin {
+func describeRepeatedPin(j repeating.Job) report.PathPin {
 	if !j.Version.IsSealed {
-		return coord.PathPin{Name: share.Name(j.Version.Name)}
+		return report.PathPin{Name: share.Name(j.Version.Name)}
 	}
 	name, _ := share.ParseName(cmp.Or(j.Version.PlainName, filepath.Base(j.Path))) // it has been pinned, so it is valid
-	return coord.PathPin{Name: name, IsSealed: true}
+	return report.PathPin{Name: name, IsSealed: true}
 }
 
 // findEarlierReplicas returns the number of replicas that a repetition has had under its earlier name, or 0.
@@ -141,16 +142,16 @@ func (s *Server) findEarlierReplicas(ctx context.Context, g coord.Known, path st
 
 // handOverName is called when a path has got a version under a name in the group. before is its repetition until then, or zero.
 // The result is a note for the user.
-func (s *Server) handOverName(g coord.Known, named coord.NamedPin, name string, before repeating.Job) (note string) {
+func (s *Server) handOverName(g coord.Known, named report.NamedPin, name string, before repeating.Job) (note string) {
 	hasName := func(j repeating.Job, name string) bool {
 		return share.Name(j.Version.Name).Lookup() == share.Name(name).Lookup()
 	}
 
 	for _, other := range s.listOtherRepeats(g, before.Key) {
 		switch {
-		case named.Reason == coord.NameIsOwn && hasName(other, before.Version.Name):
+		case named.Reason == report.NameIsOwn && hasName(other, before.Version.Name):
 			s.repeats.Restart(other.Key) // the name may still have the version of this path
-		case named.Reason == coord.NameIsAsked && hasName(other, name) && isMissing(other.Path): // the folder has moved
+		case named.Reason == report.NameIsAsked && hasName(other, name) && isMissing(other.Path): // the folder has moved
 			if _, err := s.repeats.End(func(j repeating.Job) bool { return j.Key == other.Key }); err == nil {
 				note = joinNotes(note, fmt.Sprintf("%s is gone, and is no longer repeated under this name", share.Escape(other.Path)))
 			}

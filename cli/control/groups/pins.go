@@ -61,7 +61,7 @@ type PinRequest struct {
 	isRepeated bool       // this peer has made the request itself, and no client waits
 	except     content.ID // see coord.PinOrder.Except
 
-	named coord.NamedPin // for a path, once namePath has answered
+	named report.NamedPin // for a path, once namePath has answered
 }
 
 // Pinned is the answer of POST /pins, or the last event of its stream.

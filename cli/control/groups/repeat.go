@@ -13,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -96,7 +97,7 @@ func (s *Server) recordForRepeats(g coord.Known, req PinRequest, done *Pinned, o
 	}
 
 	version := repeating.Version{Name: done.Name, ID: done.ID, Index: done.Index, Plain: done.ID}
-	isChosen := req.named.Reason == coord.NameIsAsked || req.named.Reason == coord.NameIsOwn
+	isChosen := req.named.Reason == report.NameIsAsked || req.named.Reason == report.NameIsOwn
 	version.IsNameSettled = !isRepeated || before.IsUnpinned || before.Version.IsNameSettled || isChosen
 	if done.Sealed != nil {
 		version.Plain = done.Sealed.ID
@@ -105,7 +106,7 @@ func (s *Server) recordForRepeats(g coord.Known, req PinRequest, done *Pinned, o
 	}
 
 	warnings := listRunWarnings(done)
-	if req.isRepeated && req.named.Reason == coord.NameIsOwn {
+	if req.isRepeated && req.named.Reason == report.NameIsOwn {
 		warnings = append(warnings, req.named.Note)
 	}
 

@@ -102,7 +102,7 @@ func TestUnpinNamesOthersAndCanBeUndone(t *testing.T) {
 			id = w.capture(d, "pin film --wait", `b3:\w+`)
 		}
 		w.saveFile(eve, "film", "another")
-		w.expect(eve, exitRefused, "pin film", bob.id+".* pinned it", "^hint: .*rename")
+		w.expect(eve, exitRefused, "pin film", bob.id+".* pinned it", "^hint: .*another --name")
 		w.deleteFile(ann, "film")
 		w.deleteFile(bob, "film")
 		for _, what := range []string{id, "film"} {

@@ -75,7 +75,7 @@ func (pn *Pinner) nameReadablePin(ctx context.Context, g report.Known, order Ord
 		return name, pn.RefuseIfNameSealed(ctx, g, string(name))
 	}
 
-	named, err := pn.NamePath(ctx, g, NameRequest{Path: order.Target.Path, Asked: PathPin{Name: order.Name}})
+	named, err := pn.NamePath(ctx, g, report.NameRequest{Path: order.Target.Path, Asked: report.PathPin{Name: order.Name}})
 	if err == nil && named.IsSealed {
 		err = errCannotSeal(named.Name, g)
 	}

@@ -7,28 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 )
 
 // This file decides which name the pin of a path has, and whether it is sealed. pathname.go collects the facts.
-
-// PathPin is what stays the same for all versions from one path.
-type PathPin struct {
-	Name     share.Name // as the user sees it, also if it is sealed
-	IsSealed bool
-}
-
-// Repetition says how a request is related to the repetition of its path.
-type Repetition int
-
-const (
-	// KeepsName is for a single pin, and for a repetition whose name is settled.
-	KeepsName Repetition = iota
-	// FirstRepetition is for a request that begins a repetition.
-	FirstRepetition
-	// UnsettledRepetition is for a repetition that release 0.7.0 has stored. It may take turns with another one.
-	UnsettledRepetition
-)
 
 // Rival is the reason why a repetition must not use a name.
 type Rival string
@@ -41,49 +24,39 @@ const (
 
 // Naming has the facts about a request that pins a path.
 type Naming struct {
-	Asked     PathPin    // the name is empty unless the user has given one
-	Pins      []PathPin  // that this device has of the path in the group, the latest first
-	ShareName share.Name // empty: the user has not added the path
-	BaseName  share.Name // the last component of the path
+	Asked     report.PathPin   // the name is empty unless the user has given one
+	Pins      []report.PathPin // that this device has of the path in the group, the latest first
+	ShareName share.Name       // empty: the user has not added the path
+	BaseName  share.Name       // the last component of the path
 
 	// These fields are about the name that the path gets without them.
-	Repetition     Repetition
+	Repetition     report.Repetition
 	Rival          Rival
 	IsRivalEarlier bool       // the rival has used the name before this path did
 	FreeName       share.Name // for the case that the rival keeps the name
 }
 
-// NameReason is why a pin has its name.
-type NameReason string
-
-const (
-	NameIsAsked   NameReason = "asked"
-	NameIsKept    NameReason = "kept"     // the path has a pin already
-	NameIsDefault NameReason = "default"  // it is the first pin of the path
-	NameIsOwn     NameReason = "own_name" // a rival has the name that the path would have got
-)
-
 // ChooseName decides the name and the kind of a path's pin.
-func ChooseName(n Naming) (PathPin, NameReason) {
-	pin := PathPin{cmp.Or(n.ShareName, n.BaseName), n.Asked.IsSealed}
-	reason := NameIsDefault
-	switch sealed := slices.IndexFunc(n.Pins, func(p PathPin) bool { return p.IsSealed }); {
+func ChooseName(n Naming) (report.PathPin, report.NameReason) {
+	pin := report.PathPin{Name: cmp.Or(n.ShareName, n.BaseName), IsSealed: n.Asked.IsSealed}
+	reason := report.NameIsDefault
+	switch sealed := slices.IndexFunc(n.Pins, func(p report.PathPin) bool { return p.IsSealed }); {
 	case sealed >= 0: // it wins over a later readable pin, so that members can't read a further version
 		pin = n.Pins[sealed]
-		reason = NameIsKept
+		reason = report.NameIsKept
 	case len(n.Pins) > 0:
 		pin.Name = n.Pins[0].Name
-		reason = NameIsKept
+		reason = report.NameIsKept
 	case pin.IsSealed: // the name of a share is public
 		pin.Name = n.BaseName
 	}
 
-	yields := n.Repetition == FirstRepetition || (n.Repetition == UnsettledRepetition && n.IsRivalEarlier)
+	yields := n.Repetition == report.FirstRepetition || (n.Repetition == report.UnsettledRepetition && n.IsRivalEarlier)
 	switch {
 	case n.Asked.Name != "":
-		return PathPin{n.Asked.Name, pin.IsSealed}, NameIsAsked
+		return report.PathPin{Name: n.Asked.Name, IsSealed: pin.IsSealed}, report.NameIsAsked
 	case n.Rival != NoRival && yields:
-		return PathPin{n.FreeName, pin.IsSealed}, NameIsOwn
+		return report.PathPin{Name: n.FreeName, IsSealed: pin.IsSealed}, report.NameIsOwn
 	}
 	return pin, reason
 }

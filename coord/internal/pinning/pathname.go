@@ -19,41 +19,24 @@ import (
 // This file collects the facts from which ChooseName names the pin of a path. It reads none of the user's files, and sends no
 // name of a sealed pin to the group.
 
-// NameRequest asks for the name of a path's pin.
-type NameRequest struct {
-	Path  string // absolute
-	Asked PathPin
-
-	Repetition Repetition
-	Repeated   PathPin      // what the repetition of the path has pinned last; zero: there is none
-	Earlier    []share.Name // the names in the group that earlier repetitions of other paths have
-}
-
-// NamedPin is the answer to a NameRequest.
-type NamedPin struct {
-	PathPin
-	Reason NameReason
-	Note   string // for the user, if the name or the kind may be unexpected
-}
-
 // NamePath returns the name and the kind of a path's pin. It refuses a readable pin under the name of a sealed one.
-func (pn *Pinner) NamePath(ctx context.Context, g report.Known, req NameRequest) (NamedPin, error) {
+func (pn *Pinner) NamePath(ctx context.Context, g report.Known, req report.NameRequest) (report.NamedPin, error) {
 	n := &namer{pinner: pn, group: g, client: pn.groups.Client(g.ID), req: req}
 	if err := n.collectFacts(ctx); err != nil {
-		return NamedPin{}, err
+		return report.NamedPin{}, err
 	}
 
 	wanted, reason := ChooseName(n.facts)
 	if err := n.refuseIfSealed(ctx, wanted, reason); err != nil {
-		return NamedPin{}, err
+		return report.NamedPin{}, err
 	}
-	if req.Repetition != KeepsName && reason != NameIsAsked && wanted.Name != "" {
+	if req.Repetition != report.KeepsName && reason != report.NameIsAsked && wanted.Name != "" {
 		if err := n.collectRival(ctx, wanted); err != nil {
-			return NamedPin{}, err
+			return report.NamedPin{}, err
 		}
 	}
 
-	named := NamedPin{}
+	named := report.NamedPin{}
 	named.PathPin, named.Reason = ChooseName(n.facts)
 	named.Note = n.explainChoice(named, wanted)
 	return named, nil
@@ -64,7 +47,7 @@ type namer struct {
 	pinner *Pinner
 	group  report.Known
 	client Client
-	req    NameRequest
+	req    report.NameRequest
 
 	kind  share.Kind
 	facts Naming
@@ -95,7 +78,7 @@ func (n *namer) collectFacts(ctx context.Context) error {
 	}
 
 	if n.req.Repeated.Name != "" {
-		n.facts.Pins = []PathPin{n.req.Repeated}
+		n.facts.Pins = []report.PathPin{n.req.Repeated}
 	}
 	for _, origins := range pn.origins.listForPath(n.req.Path) {
 		pin, exists, err := n.findPin(ctx, origins)
@@ -118,15 +101,15 @@ func parseAskedName(text string) (share.Name, error) {
 }
 
 // findPin returns false if the origins are those of another group, of a second name, or of a name that is no longer pinned.
-func (n *namer) findPin(ctx context.Context, o pathOrigins) (_ PathPin, exists bool, err error) {
+func (n *namer) findPin(ctx context.Context, o pathOrigins) (_ report.PathPin, exists bool, err error) {
 	if o.Name == "" {
 		o.Origins, err = n.completeOldOrigins(ctx, o)
 	}
 	if err != nil || !n.pinner.origins.isFileOf(o.file, n.group.ID, o.Name) || IsSecondName(string(o.Name)) {
-		return PathPin{}, false, err
+		return report.PathPin{}, false, err
 	}
 
-	pin := PathPin{cmp.Or(o.PlainName, o.Name), o.PlainName != ""}
+	pin := report.PathPin{Name: cmp.Or(o.PlainName, o.Name), IsSealed: o.PlainName != ""}
 	_, err = n.client.Resolve(ctx, string(o.Name), wire.ReadFresh)
 	if errors.Is(err, wire.ErrNotFound) {
 		_, exists, err = findKept(ctx, n.client, o.Name, n.pinner.self)
@@ -144,8 +127,8 @@ func (n *namer) completeOldOrigins(ctx context.Context, o pathOrigins) (Origins,
 	}
 	pins, err := n.client.PinsOf(ctx, ids, wire.ReadFresh)
 
-	base, _ := share.ParseName(filepath.Base(o.path)) // it has been pinned, so it is valid
-	sealed, _ := n.nameInGroup(PathPin{base, true})   // empty without a recovery phrase
+	base, _ := share.ParseName(filepath.Base(o.path))                      // it has been pinned, so it is valid
+	sealed, _ := n.nameInGroup(report.PathPin{Name: base, IsSealed: true}) // empty without a recovery phrase
 	names := []share.Name{base, n.facts.ShareName, sealed}
 	for _, p := range pins {
 		for _, text := range p.Names {
@@ -166,7 +149,7 @@ func (n *namer) completeOldOrigins(ctx context.Context, o pathOrigins) (Origins,
 }
 
 // nameInGroup returns the name of a pin as the members see it.
-func (n *namer) nameInGroup(pin PathPin) (share.Name, error) {
+func (n *namer) nameInGroup(pin report.PathPin) (share.Name, error) {
 	switch {
 	case !pin.IsSealed:
 		return pin.Name, nil
@@ -181,20 +164,20 @@ func errCannotSeal(name share.Name, g report.Known) error {
 }
 
 // refuseIfSealed also looks at the last component of a new path, because a sealed folder may have been moved there.
-func (n *namer) refuseIfSealed(ctx context.Context, pin PathPin, reason NameReason) error {
+func (n *namer) refuseIfSealed(ctx context.Context, pin report.PathPin, reason report.NameReason) error {
 	if pin.IsSealed {
 		return nil
 	}
 
 	err := n.pinner.RefuseIfNameSealed(ctx, n.group, string(pin.Name))
-	if err == nil && reason == NameIsDefault && pin.Name != n.facts.BaseName {
+	if err == nil && reason == report.NameIsDefault && pin.Name != n.facts.BaseName {
 		err = n.pinner.RefuseIfNameSealed(ctx, n.group, n.req.Path)
 	}
 	return err
 }
 
 // collectRival adds the facts about the name that a repetition wants.
-func (n *namer) collectRival(ctx context.Context, wanted PathPin) error {
+func (n *namer) collectRival(ctx context.Context, wanted report.PathPin) error {
 	name, err := n.nameInGroup(wanted)
 	if err != nil {
 		return err
@@ -239,7 +222,7 @@ func (n *namer) findRival(ctx context.Context, name share.Name) error {
 	case len(pinners) > 0 && pinners[len(pinners)-1] != self && !wentBackToOwn:
 		first := pinners[len(pinners)-1]
 		n.facts.Rival = RivalMember
-		n.facts.IsRivalEarlier = n.facts.Repetition == UnsettledRepetition && n.hasPinnedEarlier(ctx, name, first)
+		n.facts.IsRivalEarlier = n.facts.Repetition == report.UnsettledRepetition && n.hasPinnedEarlier(ctx, name, first)
 		n.rival = cmp.Or(share.Escape(n.pinner.aliasOf(first)), n.pinner.peerDisplayName(first).String())
 	case origin != "" && !share.IsSamePlace(origin, n.req.Path):
 		n.facts.Rival = RivalPath
@@ -274,15 +257,15 @@ func (n *namer) hasPinnedEarlier(ctx context.Context, name share.Name, member re
 }
 
 // findFreeName returns the first proposal that is unused, or that this path has got before.
-func (n *namer) findFreeName(ctx context.Context, taken PathPin) (share.Name, error) {
+func (n *namer) findFreeName(ctx context.Context, taken report.PathPin) (share.Name, error) {
 	pn := n.pinner
 	for attempt := 1; ; attempt++ {
-		pin := PathPin{ProposeOwnName(taken.Name, n.kind == share.KindDir, pn.aliasOf(pn.self), attempt), taken.IsSealed}
+		pin := report.PathPin{Name: ProposeOwnName(taken.Name, n.kind == share.KindDir, pn.aliasOf(pn.self), attempt), IsSealed: taken.IsSealed}
 		name, err := n.nameInGroup(pin)
 		if err != nil {
 			return "", err
 		}
-		if n.isRepeatedEarlier(name) || n.refuseIfSealed(ctx, pin, NameIsOwn) != nil {
+		if n.isRepeatedEarlier(name) || n.refuseIfSealed(ctx, pin, report.NameIsOwn) != nil {
 			continue
 		}
 
@@ -302,21 +285,21 @@ func (n *namer) findFreeName(ctx context.Context, taken PathPin) (share.Name, er
 }
 
 // explainChoice returns the note for the user. wanted is the pin that the path would have got without a rival.
-func (n *namer) explainChoice(named NamedPin, wanted PathPin) string {
+func (n *namer) explainChoice(named report.NamedPin, wanted report.PathPin) string {
 	quote := n.pinner.cfg.Quote
 	name := share.Escape(string(named.Name))
-	isRenamed := func(p PathPin) bool { return p.Name.Lookup() != named.Name.Lookup() }
+	isRenamed := func(p report.PathPin) bool { return p.Name.Lookup() != named.Name.Lookup() }
 
 	switch {
-	case named.Reason == NameIsOwn:
+	case named.Reason == report.NameIsOwn:
 		taken := share.Escape(string(wanted.Name))
 		return fmt.Sprintf("%s belongs to %s, so this one is pinned as %s; to continue %s instead: p2pshare pin %s --name %s --replace --group %s",
 			taken, n.rival, name, taken, quote(n.req.Path), quote(string(wanted.Name)), quote(n.group.Name))
-	case named.Reason == NameIsAsked && len(n.facts.Pins) > 0 && isRenamed(n.facts.Pins[0]):
+	case named.Reason == report.NameIsAsked && len(n.facts.Pins) > 0 && isRenamed(n.facts.Pins[0]):
 		return fmt.Sprintf("the earlier versions of this path stay under the name %s, until you unpin that", share.Escape(string(n.facts.Pins[0].Name)))
 	case named.IsSealed && !n.req.Asked.IsSealed:
 		return "it is encrypted, like the earlier versions of this path"
-	case named.Reason == NameIsKept && isRenamed(PathPin{Name: cmp.Or(n.facts.ShareName, n.facts.BaseName)}):
+	case named.Reason == report.NameIsKept && isRenamed(report.PathPin{Name: cmp.Or(n.facts.ShareName, n.facts.BaseName)}):
 		return fmt.Sprintf("this path keeps the name %s; --name changes that", name)
 	}
 	return ""
