@@ -183,18 +183,17 @@ func (pn *Pinner) ListLeftOut(yield func(group, path string) bool) { pn.pins.Lis
 // UnpinOrder has the options of a request that unpins something.
 type UnpinOrder struct {
 	What string // the user's text, for messages
-	Now  bool   // delete the replicas now, instead of after a day
-	Ask  bool   // the caller can ask its user, so the version of a former member is refused as well
-	// Force unpins the version of another device. Otherwise that is refused while the device is a member.
-	Force bool
+	// Now deletes the replicas now, instead of after a day. For an admin, the versions of other members go as well.
+	Now bool
 }
 
-// UnpinName removes a name from the group.
+// UnpinName removes a name from the group. The first and the last version of each other member stay under second names. Unless
+// this peer is an admin, a name that has only versions of other members is refused with share.ErrRefused.
 func (pn *Pinner) UnpinName(ctx context.Context, cl *Client, name share.Name, expect Expect, o UnpinOrder) (*Unpinned, error) {
 	return pn.pins.UnpinName(ctx, pinningClient{cl}, name, expect, pinning.UnpinOrder(o))
 }
 
-// UnpinContent removes all names of a content.
+// UnpinContent is UnpinName for the names of a content. If this peer has some of them, those of other devices stay.
 func (pn *Pinner) UnpinContent(ctx context.Context, cl *Client, id content.ID, o UnpinOrder) (*Unpinned, error) {
 	return pn.pins.UnpinContent(ctx, pinningClient{cl}, id, pinning.UnpinOrder(o))
 }

@@ -281,7 +281,15 @@ func (c *Client) Pins(ctx context.Context, query url.Values) iter.Seq2[groups.Pi
 
 // PinVersions lists the versions of a pinned name. An empty group means the only one.
 func (c *Client) PinVersions(ctx context.Context, group string, name share.Name) (versions groups.PinVersions, err error) {
+	return c.PathVersions(ctx, group, name, "")
+}
+
+// PathVersions is like PinVersions, but lists only the versions in which a path has changed. An empty path means all versions.
+func (c *Client) PathVersions(ctx context.Context, group string, name share.Name, path share.Path) (versions groups.PinVersions, err error) {
 	query := url.Values{"group": {group}, "name": {string(name)}}
+	if path != "" {
+		query.Set("path", string(path))
+	}
 	err = c.Fetch(ctx, groups.PathPinVersions+"?"+query.Encode(), &versions)
 	return versions, err
 }

@@ -217,9 +217,9 @@ func TestSealedFileDoesNotHideOrdinaryOneFromFollower(t *testing.T) {
 	if got := must(client.Get(ctx, jobs.GetRequest{What: "@office/plan.txt", Dir: t.TempDir()}, nil, nothing))(t); got.ID != ordinary.ID {
 		t.Errorf("got %s, want the ordinary file", got.ID)
 	}
-	must(client.Unpin(ctx, groups.PinRequest{What: "plan.txt", Force: true}))(t)
-	if left := listed(t, "pins", client.Pins(ctx, nil)); len(left) != 1 || !sealed.IsSealed(left[0].Name) {
-		t.Errorf("unpin has left %+v", left)
+	_, err := client.Unpin(ctx, groups.PinRequest{What: "plan.txt"})
+	if err == nil || !strings.Contains(err.Error(), "belongs to "+o.eve.node.ID().String()) {
+		t.Errorf("unpin returns %v, want a refusal for the ordinary file", err)
 	}
 }
 

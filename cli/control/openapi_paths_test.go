@@ -152,7 +152,8 @@ var describedOperations = map[string]describedOperation{
 		params: []object{ofGroup, stale, fresh, query("explain", "boolean", "true: who is to hold each copy, and why")},
 		answer: listAnswer{"PinList"}, lines: []any{groups.PinLine{}}},
 	"GET " + groups.PathPinVersions: {id: "listPinVersions", tag: "groups", about: "List the versions of a pinned name, with their copies.",
-		params: []object{needed(query("name", "string", "name of the pin, or of the file or directory of a sealed pin")), ofGroup},
+		params: []object{needed(query("name", "string", "name of the pin, or of the file or directory of a sealed pin")), ofGroup,
+			query("path", "string", "a file or directory inside the pin: list only the versions in which it has changed")},
 		answer: groups.PinVersions{}},
 
 	"POST " + offers.PathSend: {id: "send", tag: "sending", about: "Offer files, directories or a text to one peer, or to whoever has a code. A stream follows the offer until all receivers have it, which ends with its connection unless it is detached; the answer of one object is the offer, and that is detached.",

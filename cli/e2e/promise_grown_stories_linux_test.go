@@ -377,7 +377,8 @@ var storiesOfPins = []story{
 			})
 			bob.must("pin photos% --wait")
 			bob.decline("unpin photos%")
-			s.note("her first version stays: %t", ann.keeps("photos%", first))
+			isHerFirst := func(e lab.Event) bool { return e.Text("id") == first }
+			s.note("her first version stays: %t", slices.ContainsFunc(ann.run("pins").events, isHerFirst))
 			bob.remove("photos%")
 		}
 	}},

@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/p2pshare/p2pshare/cli/e2e/lab"
@@ -83,6 +82,13 @@ func (w *household) restoreCopies(t *testing.T, recoveryFiles []string) {
 	ann.check("versions")
 	earlier := *ann.user
 	earlier.within = `^(?![^]*` + ann.translate("current") + `)`
+	ann.fill("Versions of one file", "2027.txt")
+	ann.press("List changes")
+	ann.at("added").press("Restore")
+	ann.at("2027.txt").unfold()
+	checkRestored(t, ann.path("Documents", "Taxes", "2027.txt"), filepath.Dir(ann.readSavedPath("2027.txt")), "2027.txt")
+	ann.pressAll("People", "Keep copies together, in a group")
+	ann.at("Taxes").press("Restore…")
 	earlier.press("Look inside")
 	ann.sees("2026.txt")
 	ann.press("Restore all")
@@ -142,9 +148,8 @@ func (w *household) keepOthersCopies(t *testing.T) {
 	ann.press("Cancel")
 	ann.at("list.txt").press("Stop keeping copies")
 	ann.press("Stop keeping copies")
-	if question := ann.sees("The group’s version belongs to {}."); !strings.Contains(question, "Bob") {
-		t.Errorf("the question does not name Bob: %s", question)
-	}
+	ann.sees("{} is no longer kept under that name. These versions stay: {}")
+	ann.at("list.txt.kept-").press("Stop keeping copies")
 	ann.press("Stop keeping copies")
 	ann.misses("members can read it")
 }

@@ -88,6 +88,8 @@ type KeptVersion struct {
 	// was kept by release 0.3.0, because a later one lacked most of its files.
 	Device Peer   `json:"device,omitempty"`
 	Path   string `json:"path,omitempty"` // path on this device from which the version was pinned, if the name now has another path
+
+	IsFirst bool `json:"first,omitempty"` // true: it is the device's first version; otherwise its last one
 }
 
 // Changes says how a version differs from an earlier one.
@@ -139,10 +141,12 @@ type Verdict struct {
 type Unpinned struct {
 	Index       uint64               // log index of the change
 	ID          content.ID           // content that is not pinned any more; zero: it has another name, or is unknown
-	Others      sharereport.Sentence // other peers that have pinned the content under the removed names
+	Others      sharereport.Sentence // other peers whose versions of the removed names go as well
 	Silent      []Peer               // members that did not answer, and delete their replicas later
 	IsEarlier   bool                 // an earlier version was deleted, and the name stays pinned
 	EarlierStay bool                 // earlier versions stay for a day despite Now, because this peer is no admin
+
+	Kept []KeptVersion // the versions of members that stay under second names
 
 	Current Binding // the earlier version that has become the current one again; zero: none
 	// Later means that the named version is not deleted at once. It goes after a day if Current is set, and otherwise when the

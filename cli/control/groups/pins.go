@@ -17,7 +17,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
-// PinRequest is the body of POST /pins and DELETE /pins. DELETE uses only Group, What, Literal, Now, Force and Ask.
+// PinRequest is the body of POST /pins and DELETE /pins. DELETE uses only Group, What, Literal and Now.
 type PinRequest struct {
 	Group    string    `json:"group,omitempty"`    // local name or ID of the group; may be left out if there is only one
 	What     string    `json:"what"`               // name, ID or link of the content; to pin it, also an absolute path on this machine
@@ -44,12 +44,10 @@ type PinRequest struct {
 	// name of the path's share, or else its last component.
 	Name string `json:"name,omitempty"`
 
-	Now   bool `json:"now,omitempty"`   // for DELETE: delete the replicas now, instead of after a day; for an admin, also those of earlier versions
-	Force bool `json:"force,omitempty"` // for DELETE: also unpin the version of another member, which otherwise fails with the kind pin_other_device
+	Now   bool `json:"now,omitempty"`   // for DELETE: delete the replicas now, instead of after a day; for an admin, also those of earlier versions and of other members
 	Brief bool `json:"brief,omitempty"` // without Wait: leave the replicas and their holders out of the answer, which is then faster
 
-	// true: the client can ask its user, so a request that would unpin another device's version fails with the
-	// kind pin_other_device. POST ignores it.
+	// It has no effect.
 	Ask        bool `json:"ask,omitempty"`
 	AllowEmpty bool `json:"allow_empty,omitempty"` // true: a directory without files may replace one with files
 
@@ -136,8 +134,6 @@ type (
 
 // The kinds of the errors that a client can turn into a question.
 const (
-	// KindOtherDevice has the values device, with the name for users, and peer. To agree, repeat a
-	// DELETE with Force.
 	KindOtherDevice = "pin_other_device"
 	// KindEmpty is for an empty directory that would replace a full one. To agree, repeat the request with AllowEmpty.
 	KindEmpty = "pin_empty"

@@ -29,6 +29,11 @@ type PinVersions struct {
 	// members that need an update of p2pshare, and may delete earlier versions
 	Outdated []coord.Peer `json:"outdated,omitempty"`
 	Stale    bool         `json:"stale,omitempty"` // true: the group has not confirmed which version is the current one
+
+	// the path from the request; "versions" then has only those in which it has changed, and those that can't be read now
+	Path share.Path `json:"path,omitempty"`
+
+	pin share.Name // as the members know it
 }
 
 // PinVersion is a content that a pinned name has or had.
@@ -54,7 +59,9 @@ type PinVersion struct {
 
 	// the files that this version does not have as they were; left out: none, or it is sealed, and this peer can't open it
 	Gaps *share.Gaps `json:"gaps,omitempty"`
+	Path *PathChange `json:"path,omitempty"` // what this version has at the path from the request; left out: the request has none
 
+	index uint64 // log index of the binding
 	original share.Original
 }
 
@@ -69,6 +76,12 @@ func (s *Server) listPinVersions(r *http.Request) (PinVersions, error) {
 	name, err := share.ParseName(query.Get("name"))
 	if err != nil {
 		return PinVersions{}, err
+	}
+	var path share.Path
+	if text := strings.TrimSuffix(query.Get("path"), "/"); text != "" {
+		if path, err = share.ParsePath(text); err != nil {
+			return PinVersions{}, err
+		}
 	}
 	pin, err := s.findPinName(ctx, g, name)
 	if err != nil {
@@ -85,6 +98,9 @@ func (s *Server) listPinVersions(r *http.Request) (PinVersions, error) {
 		err = s.AddLockedHint(ctx, g.Name, fault.Of(err))
 	}
 	s.addGaps(ctx, versions)
+	if err == nil && path != "" {
+		return s.selectPathChanges(ctx, g, c.Client(g.ID), versions, path)
+	}
 	return versions, err
 }
 
@@ -105,13 +121,14 @@ func (s *Server) readPinVersions(ctx context.Context, g coord.Known, cl *coord.C
 	if err != nil {
 		return PinVersions{}, err
 	}
-	result := PinVersions{Group: g.Name, Name: all.List[0].Name, Silent: all.Silent, Outdated: all.Outdated, Stale: all.Stale}
+	result := PinVersions{Group: g.Name, Name: all.List[0].Name, Silent: all.Silent, Outdated: all.Outdated, Stale: all.Stale, pin: pin}
 	opened := s.openSealedVersions(ctx, g, pin, all.List)
 	for _, v := range all.List {
 		line := PinVersion{Date: time.UnixMilli(v.At).UTC(), By: v.By, ID: v.ID, Kind: share.Kind(v.Kind.String()), Size: v.Size, Damaged: v.Damaged,
 			Copies: append([]coord.Peer{}, v.Copies...), Current: v.IsCurrent, Incomplete: len(v.Copies) == 0, Leaving: v.IsRemoved, First: v.IsFirst, Sealed: opened[v.ID]}
 		line.Size = report.SizeWithLinks(v.Size, v.ParseOriginal().LinkedSize)
 		line.original = v.ParseOriginal()
+		line.index = v.Index
 		if line.Sealed != nil {
 			result.Name = string(line.Sealed.Name)
 		}

@@ -27,11 +27,12 @@ func PinsCommand(con *console.Console) *cobra.Command {
 	var group string
 	var explain bool
 	cmd := &cobra.Command{
-		Use:   "pins [NAME]",
+		Use:   "pins [NAME[/PATH]]",
 		Short: "List what the group has pinned, and the state of the copies",
 		Long: `Each pin has a state such as "ok 3/3", which means that all three copies are
 verified. With NAME it lists the versions of that pin, and the members that have
-each.
+each. With NAME/PATH it lists those in which that file or folder has changed,
+each with the command that restores it.
 
   ok 3/3        all copies are verified
   copying 62 %  copies are being made
@@ -49,6 +50,7 @@ Without a quorum it prints a note and the last known state. --fresh refuses that
 and --stale does not ask the other members.`,
 		Example: `  p2pshare pins             # all pins
   p2pshare pins report.pdf  # the versions of one pin
+  p2pshare pins docs/a.txt  # the versions of one file in a pinned folder
   p2pshare pins --explain   # which members keep the copies`,
 		Args: console.ExpectArgs("at most one NAME", 0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -18,19 +18,18 @@ func UnpinCommand(con *console.Console) *cobra.Command {
 	var req groups.PinRequest
 	cmd := &cobra.Command{
 		Use:   "unpin WHAT…",
-		Short: "Remove a name, or a file with all its names, from the group",
+		Short: "Remove a name, or a file with all your names for it, from the group",
 		Long: `Members keep their copies for a day, unless another pin needs the space. If the name is
-pinned again by then, it keeps its versions. --now deletes the copies at once, and for
-an admin also all earlier versions.
+pinned again by then, it keeps its versions. --now deletes the copies at once.
+
+The command takes only what is yours. The first and the last version of each other member
+stay under second names, which only that member or an admin can unpin. Only an admin can
+unpin another member's name, and an admin's --now deletes all versions of all members.
 
 NAME#ID from p2pshare pins NAME removes only that version. If it is the current one, the
 one before becomes current. Only an admin can delete an earlier one.
 
-With several arguments, nothing is removed unless all of them exist.
-
-In a terminal, the command asks before it removes another device's name. A script needs
---force for that, unless the device is no member any more. The command prints which other
-members have pinned the same file, because they may rely on these copies.`,
+With several arguments, nothing is removed unless all of them exist.`,
 		Args: console.ExpectArgs("a WHAT", 1, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
@@ -45,13 +44,12 @@ members have pinned the same file, because they may rely on these copies.`,
 	}
 	cmd.Flags().BoolVar(&req.Literal, "literal", false, "WHAT is a name, even if it looks like a link, ID or code")
 	cmd.Flags().BoolVar(&req.Now, "now", false, "delete the copies now, instead of after a day")
-	cmd.Flags().BoolVar(&req.Force, "force", false, "also unpin another member's name, without asking")
 	addGroupFlag(cmd, &req.Group)
 	return cmd
 }
 
 func unpinAndPrint(ctx context.Context, con *console.Console, use *connect.Session, req groups.PinRequest) error {
-	done, err := unpinOrAsk(ctx, con, use, req)
+	done, err := use.Unpin(ctx, req)
 	if err != nil {
 		return err
 	}
@@ -71,20 +69,6 @@ func unpinAndPrint(ctx context.Context, con *console.Console, use *connect.Sessi
 		noteEndedRepeats(con, done.EndedRepeats)
 	}
 	return nil
-}
-
-func unpinOrAsk(ctx context.Context, con *console.Console, use *connect.Session, req groups.PinRequest) (*groups.Unpinned, error) {
-	req.Ask = con.IsInteractive()
-	done, err := use.Unpin(ctx, req)
-	e := fault.Of(err)
-	if e == nil || e.Kind != groups.KindOtherDevice || !req.Ask {
-		return done, err
-	}
-	if !askAfterRefusal(ctx, con, e, "Unpin it, although the group may have its last copies?") {
-		return nil, errNothingChanged
-	}
-	req.Force = true
-	return use.Unpin(ctx, req)
 }
 
 // noteWayBack says which version is the current one now, and what becomes of the removed one.
@@ -112,6 +96,13 @@ func noteWayBack(con *console.Console, d *groups.Unpinned, now bool) {
 }
 
 func noteOtherPinners(con *console.Console, d *groups.Unpinned) {
+	for _, k := range d.Kept {
+		which := "last"
+		if k.IsFirst {
+			which = "first"
+		}
+		con.PrintNote("the %s version of %s stays pinned as %s", which, readMemberNames(con).nameMember(k.Device), share.Escape(k.Name))
+	}
 	if d.Others != "" {
 		con.PrintNote("also pinned by %s, who may rely on the copies", readMemberNames(con).wordSentence(d.Sentences.Find(d.Others)))
 	}

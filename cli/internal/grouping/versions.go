@@ -18,14 +18,14 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// listVersions runs p2pshare pins NAME.
+// listVersions runs p2pshare pins NAME and pins NAME/PATH.
 func listVersions(con *console.Console, cmd *cobra.Command, group, text string) error {
 	for _, flag := range []string{"explain", "stale", "fresh"} {
 		if cmd.Flags().Changed(flag) {
 			return console.UsageError(cmd, "--%s goes with the list of all pins, not with a NAME", flag)
 		}
 	}
-	what, err := parsePinName(text)
+	what, path, err := parsePinPath(text)
 	if err != nil {
 		return err
 	}
@@ -33,12 +33,36 @@ func listVersions(con *console.Console, cmd *cobra.Command, group, text string) 
 		return console.UsageError(cmd, "%q is not a name in %s", share.Escape(text), share.Escape(group))
 	}
 	return runAsMember(con, cmd, func(ctx context.Context, use *connect.Session) error {
-		all, err := use.PinVersions(ctx, cmp.Or(what.Group, group), what.Name)
-		if err == nil {
+		all, err := use.PathVersions(ctx, cmp.Or(what.Group, group), what.Name, path)
+		switch {
+		case err != nil:
+		case all.Path != "":
+			printPathVersions(con, all)
+		default:
 			printVersions(con, all)
 		}
 		return err
 	})
+}
+
+// parsePinPath is parsePinName for a text that may end with a path inside the pin.
+func parsePinPath(text string) (share.What, share.Path, error) {
+	nameParts := 1
+	if strings.HasPrefix(text, "@") {
+		nameParts = 2
+	}
+	parts := strings.Split(strings.TrimSuffix(text, "/"), "/")
+	if len(parts) <= nameParts {
+		what, err := parsePinName(text)
+		return what, "", err
+	}
+
+	what, err := parsePinName(strings.Join(parts[:nameParts], "/"))
+	if err != nil {
+		return what, "", err
+	}
+	path, err := share.ParsePath(strings.Join(parts[nameParts:], "/"))
+	return what, path, err
 }
 
 // parsePinName reads NAME or @GROUP/NAME. Lists print a folder with a slash at its end.
@@ -61,6 +85,15 @@ func printVersions(con *console.Console, all groups.PinVersions) {
 		}
 	}
 	con.PrintTable([]human.Column{{Header: "DATE"}, {Header: "SIZE", IsNumber: true}, {Header: "VERSION"}, {Header: "NOTE", IsProse: true}}, rows)
+	noteDoubtsAboutVersions(con, all, names)
+	isEarlier := func(v groups.PinVersion) bool { return !v.Current && !v.Incomplete && v.What != "" }
+	if i := slices.IndexFunc(all.Versions, isEarlier); i >= 0 && con.IsBrief() {
+		con.PrintNote("to download one: p2pshare get %s", fault.QuoteForShell(all.Versions[i].What))
+	}
+}
+
+// noteDoubtsAboutVersions says what a list of versions may lack.
+func noteDoubtsAboutVersions(con *console.Console, all groups.PinVersions, names memberNames) {
 	con.Out.Flush() // the notes belong below the list
 	if all.Stale {
 		con.PrintNote("too few members are online to confirm which version is the current one")
@@ -75,10 +108,6 @@ func printVersions(con *console.Console, all groups.PinVersions) {
 	if i := slices.IndexFunc(all.Versions, isUnopened); i >= 0 && !con.JSON {
 		date := all.Versions[i].Date
 		con.PrintNote("this device can't open the version of %s; %s", formatVersionDate(date), groups.AdviseRestore(date))
-	}
-	isEarlier := func(v groups.PinVersion) bool { return !v.Current && !v.Incomplete && v.What != "" }
-	if i := slices.IndexFunc(all.Versions, isEarlier); i >= 0 && con.IsBrief() {
-		con.PrintNote("to download one: p2pshare get %s", fault.QuoteForShell(all.Versions[i].What))
 	}
 }
 

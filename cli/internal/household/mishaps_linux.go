@@ -216,7 +216,7 @@ func (k *keepers) unpinName() {
 		return
 	}
 
-	c := k.runUnattended(k.ann.laptop, "unpin", k.ann.folder, "--force") // the newest version may be Bob's
+	c := k.runUnattended(k.ann.laptop, "unpin", k.ann.folder)
 	if c.exit != exitDone {
 		k.story.fail(commandFails, c, "%s fails", c)
 		return

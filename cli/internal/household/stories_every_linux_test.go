@@ -171,7 +171,7 @@ func TestWhatEndsARepeatedPin(t *testing.T) {
 
 func TestRepeatedPinStopsIfAnotherDeviceUnpinsIt(t *testing.T) {
 	tellRepeated(t, "", func(r repeatedFolder) {
-		r.expect(r.nas, exitDone, "unpin Documents --force")
+		r.expect(r.nas, exitDone, "unpin Documents --now")
 		r.edit()
 		r.skipDays(1, r.nas, r.ann)
 		r.expectProblem("has stopped, because its name was unpinned")

@@ -71,18 +71,6 @@ func TestTakingBackAWayBackDeletesNoVersion(t *testing.T) {
 	})
 }
 
-func TestUnpinNamesTheOwnerOfEarlierVersions(t *testing.T) {
-	testset.Long(t, "takes much processor time")
-	tellDiary(t, func(d *diary) {
-		d.pinSeveral(2, documentSize)
-		bob := d.addLaptop("bob", "")
-		d.writeDocument(filepath.Join(bob.dir, "diary"), documentSize)
-		d.expect(bob, exitDone, "pin diary --replace"+d.flags)
-		d.expect(bob, exitRefused, "unpin diary", "earlier versions .* belong to "+d.ann.id, "add --force")
-		d.expect(bob, exitDone, "unpin diary --force", "also pinned by .*"+d.ann.id)
-	})
-}
-
 func TestPinThatTimesOutNamesWhatItHasDisplaced(t *testing.T) {
 	testset.Long(t, "takes much processor time")
 	tellDiary(t, func(d *diary) {

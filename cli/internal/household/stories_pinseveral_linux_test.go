@@ -50,12 +50,7 @@ func TestSeveralArgumentsKeepTheirQuestions(t *testing.T) {
 		}
 		w.expectSecondNames(ann, 1)
 
-		interrupted := w.begin(bob, nil, "unpin", "a", "b")
-		w.awaitText(interrupted, "Unpin it")
-		interrupted.pressCtrlC()
-		w.refute(w.awaitEnd(interrupted), "unpinned")
-
-		w.answerOnce(bob, "unpin c b", "Unpin it", "n", exitRefused)
+		w.expect(bob, exitRefused, "unpin c b", "belongs to "+ann.id, "^unpinned  b ")
 		w.refute(w.expect(bob, exitDone, "pins", `  a  `, `  c  `), "  b  ")
 	})
 }

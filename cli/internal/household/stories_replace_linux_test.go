@@ -56,7 +56,6 @@ func TestTwoDevicesPinTheSameNameEveryNight(t *testing.T) {
 			w.expectSecondNames(nas, 1)
 		}
 		w.expect(bob, exitRefused, "unpin "+kept, "last version of "+ann.id)
-		w.answerOnce(ann, "unpin docs", `belongs to .*bob[^$]*Unpin it`, "", exitRefused)
 
 		w.expect(nas, exitDone, "get @office/"+kept+" -o anns")
 		if got := nas.readFiles()["anns/ann"]; got != "night 1" {
@@ -186,7 +185,7 @@ func TestOnlyAnAdminDeletesEarlierVersions(t *testing.T) {
 		w.expect(admin, exitDone, "verify", plan[1])
 
 		notes := pinVersions("notes")
-		w.expect(admin, exitDone, "unpin notes --now --force")
+		w.expect(admin, exitDone, "unpin notes --now")
 		for _, id := range notes {
 			awaitDeletion(id)
 		}

@@ -179,7 +179,7 @@ func TestSealedSecondNamesAreOpened(t *testing.T) {
 		w.expectText(fresh, kept+"/a.txt", "of Ann")
 		w.expectText(fresh, "docs.before-loss/a.txt", "whole")
 
-		w.expect(ann, exitDone, "unpin docs.before-loss --force")
+		w.expect(ann, exitDone, "unpin docs.before-loss")
 		w.refute(w.expect(ann, exitDone, "pins"), "before-loss")
 	})
 }

@@ -96,25 +96,3 @@ func TestPinTakesNoStrangersFileUnasked(t *testing.T) {
 		w.expect(ann, exitDone, "pins", "report.pdf")
 	})
 }
-
-func TestScriptUnpinsNoOtherMembersName(t *testing.T) {
-	tellStory(t, func(w *world) {
-		ann, bob := w.addServer("ann"), w.addServer("bob")
-		w.expect(ann, exitDone, "group create fam")
-		w.expect(bob, exitDone, "group join "+w.capture(ann, "group invite --json", `"token":"([^"]+)"`))
-		for _, name := range []string{"photos", "film"} {
-			w.saveFile(bob, name, name)
-			w.expect(bob, exitDone, "pin --wait "+name)
-		}
-
-		id := w.capture(ann, "pins photos --json", `b3:\w+`)
-		for _, words := range []string{"photos", "photos -q --now", "photos --json", id, "photos film"} {
-			w.expect(ann, exitRefused, "unpin "+words, "belongs to "+bob.id, "add --force")
-		}
-		w.answerOnce(ann, "unpin photos", "Unpin it", "", exitRefused)
-		w.expect(ann, exitDone, "unpin photos --force")
-
-		w.expect(bob, exitDone, "group leave")
-		w.expect(ann, exitDone, "unpin film -q")
-	})
-}

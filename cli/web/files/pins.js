@@ -58,21 +58,18 @@ async function sendPinAndAsk(request, name) {
 }
 
 /**
- * unpin asks first, and again with the owner's name if the copies are another device's.
+ * unpin asks first. Afterwards it names the versions that stay.
  * @param {{ group: string, what: string, literal: boolean }} request
  * @param {string} name
  * @returns {Promise<void>}
  */
 export async function unpin(request, name) {
-  if (!await ask(t.stopCopiesAsk(name), t.stopCopiesMeans, t.stopCopies)) return
-  try {
-    await remove('pins', { ...request, ask: true })
-  } catch (error) {
-    if (error.kind !== 'pin_other_device') throw error
-    if (!await ask(t.stopCopiesAsk(name), t.belongsTo(nameOwner(error.values)) + ' ' + t.mayBeLastCopies, t.stopCopies)) return
-    await remove('pins', { ...request, force: true })
-  }
-  tell(t.copiesStopped(name))
+  const hasVersions = request.literal && !/\.(kept-|path-|before-loss)/.test(request.what) // a second name has none
+  const means = hasVersions ? t.stopCopiesMeans + ' ' + t.othersVersionsStay : t.stopCopiesMeans
+  if (!await ask(t.stopCopiesAsk(name), means, t.stopCopies)) return
+
+  const { kept } = await remove('pins', request)
+  tell(kept ? t.versionsStay(name, kept.map(version => visible(version.name)).join(', ')) : t.copiesStopped(name))
 }
 
 // pin pins a file, and returns the answer, or nothing if the user cancels.

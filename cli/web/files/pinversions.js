@@ -1,13 +1,13 @@
 // Lists the versions of a pin, and restores one of them, or some of its files, on this computer.
 
-import { one } from './api.js'
-import { $, button, h, show } from './dom.js'
+import { all, one } from './api.js'
+import { $, act, button, h, show } from './dom.js'
 import { makeGaps } from './gaps.js'
 import { here, pathIn } from './here.js'
 import { t } from './lang.js'
 import { showChoice } from './pictures.js'
 import { askToRestore } from './recovery.js'
-import { dayAndClock, size, who, whoAll } from './text.js'
+import { dayAndClock, size, visible, who, whoAll } from './text.js'
 import { get } from './transfers.js'
 
 /**
@@ -21,6 +21,7 @@ import { get } from './transfers.js'
  * @property {string[]} copies the members that are online and have all of it
  * @property {boolean} [current]
  * @property {import('./gaps.js').Gaps} [gaps]
+ * @property {{ change: string, what?: string, size: number }} [path] what it has at the path from the request
  */
 
 /**
@@ -32,10 +33,54 @@ import { get } from './transfers.js'
  */
 export async function showVersions(group, name, title) {
   const found = await one('pins/versions', { group, name })
-  show(t.versionsOfPin(title), h('ul', { class: 'inner', 'aria-label': t.versions }, found.versions.map(v => makeVersion(name, found.name, v))),
+  show(t.versionsOfPin(title), makePathForm(group, name, found.versions),
+    h('ul', { class: 'inner', 'aria-label': t.versions }, found.versions.map(v => makeVersion(name, found.name, v))),
     found.silent && h('p', { class: 'warn' }, t.mayHaveVersions(whoAll(found.silent))),
     found.outdated && h('p', { class: 'warn' }, t.keepsNoVersions(whoAll(found.outdated))),
     h('p', { class: 'quiet' }, t.restoresBeside))
+}
+
+const suggestionsMax = 10000
+
+/**
+ * makePathForm asks for a file of a pinned folder, and lists the versions in which it has changed. It suggests the files of the newest
+ * version, but also takes a deleted one. It returns nothing if this computer can open no version of a folder.
+ * @param {string} group
+ * @param {string} name
+ * @param {Version[]} versions
+ * @returns {HTMLElement | undefined}
+ */
+function makePathForm(group, name, versions) {
+  const newest = versions.find(v => v.what && v.copies.length > 0 && (v.sealed ?? v).kind === 'dir')
+  if (!newest) return
+
+  const suggestions = h('datalist', { id: 'pin-paths' })
+  const input = h('input', { name: 'path', list: 'pin-paths', required: true, autocomplete: 'off', autocapitalize: 'none', spellcheck: 'false' })
+  input.addEventListener('input', async () => {
+    const entries = await all('entries', { what: newest.what }, suggestionsMax).catch(() => []) // the user can still type a path
+    suggestions.replaceChildren(...entries.map(entry => h('option', { value: entry.path })))
+  }, { once: true })
+
+  const changes = h('div', { 'aria-live': 'polite' })
+  const list = async () => {
+    changes.replaceChildren()
+    const found = await one('pins/versions', { group, name, path: input.value })
+    changes.append(h('ul', { class: 'inner', 'aria-label': t.versionsOfPin(visible(found.path)) }, found.versions.map(v => makePathVersion(found.path, v))),
+      h('h3', {}, t.versionsOfWholeFolder))
+  }
+  return h('div', {},
+    h('form', { class: 'row', onsubmit: act(list) }, h('label', {}, t.versionsOfOneFile, input), suggestions, h('button', {}, t.showChanges)),
+    changes)
+}
+
+/** @type {(path: string, v: Version) => HTMLElement} */
+function makePathVersion(path, v) {
+  const date = dayAndClock(v.date)
+  const meta = [t.pathChange[v.path.change], v.path.what && size(v.path.size), who(v.by)]
+  const label = t.onThing(t.restoreVersion, `${visible(path)} · ${date}`)
+  return h('li', { class: 'item' },
+    h('div', { class: 'text' }, h('p', {}, date), h('p', { class: 'meta' }, meta.filter(Boolean).join(' · '))),
+    v.path.what && h('div', { class: 'acts' }, button(t.restoreVersion, label, () => restore(v, { path }))))
 }
 
 /** @type {(pin: string, name: string, v: Version) => HTMLElement} pin is the name that the members see. */
@@ -57,7 +102,7 @@ function makeVersion(pin, name, v) {
 /**
  * restore saves each version in a folder of its own, so that it replaces neither the original nor another version.
  * @param {Version} v
- * @param {{ name: string, include?: string[] }} part
+ * @param {{ name?: string, include?: string[], path?: string }} part
  * @returns {Promise<void>}
  */
 async function restore(v, part) {

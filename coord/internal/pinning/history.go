@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/p2pshare/p2pshare/coord/internal/replica"
-	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -40,52 +39,4 @@ func extendHistory(history []report.Binding, versions report.Versions) []report.
 	earlier = slices.DeleteFunc(earlier, func(b report.Binding) bool { return b.Index >= oldest.Index })
 	slices.SortFunc(earlier, func(a, b report.Binding) int { return cmp.Compare(b.Index, a.Index) })
 	return slices.Concat(history, earlier)
-}
-
-// findOwnerOfEarlier returns another device that loses an earlier version when a name is unpinned, or "".
-func (pn *Pinner) findOwnerOfEarlier(ctx context.Context, cl Client, name string) report.Peer {
-	history := cl.History(name)
-	losesVersion := func(b report.Binding) bool {
-		isOfOther := b.By != "" && !pn.isSelf(b.By)
-		return isOfOther && b.ID != history[0].ID && !isPinned(ctx, cl, b.ID)
-	}
-
-	endsSearch := func(b report.Binding) bool { return b.ID.IsZero() || losesVersion(b) }
-	var versions report.Versions
-	var err error
-	i := slices.IndexFunc(history, endsSearch)
-	if i < 0 && replica.MayBeCut(history) {
-		versions, err = cl.Versions(ctx, share.Name(name))
-		versions.List = slices.DeleteFunc(versions.List, func(v report.Version) bool { return v.IsRemoved })
-		history = extendHistory(history, versions)
-		i = slices.IndexFunc(history, endsSearch)
-	}
-
-	switch {
-	case i >= 0 && history[i].ID.IsZero():
-		return ""
-	case i >= 0:
-		return history[i].By
-	}
-	if err == nil && len(versions.Silent) == 0 {
-		return ""
-	}
-	return pn.findOtherKeeper(ctx, cl, share.Name(name)) // a silent member may have further versions of that device
-}
-
-// isPinned is false after an error.
-func isPinned(ctx context.Context, cl Client, id content.ID) bool {
-	pins, err := cl.PinsOf(ctx, []content.ID{id}, wire.ReadStale)
-	return err == nil && len(pins) > 0
-}
-
-// findOtherKeeper returns another member for which a version of a name is kept under a second name, or "".
-func (pn *Pinner) findOtherKeeper(ctx context.Context, cl Client, name share.Name) report.Peer {
-	members, _ := cl.Members(ctx, wire.ReadStale) // empty after an error
-	for second := range listKept(cl, name) {
-		if keeper := findKeeper(members, second); keeper != "" && !pn.isSelf(keeper) {
-			return keeper
-		}
-	}
-	return ""
 }

@@ -71,35 +71,6 @@ func forShortAndLong(t *testing.T, test func(t *testing.T, nights int)) {
 	t.Run("long", func(t *testing.T) { test(t, 2*pinset.HistoryMax) })
 }
 
-func TestUnpinAsksOnlyAboutAnotherDevicesEarlierVersion(t *testing.T) {
-	forShortAndLong(t, func(t *testing.T, nights int) {
-		for _, first := range []report.Peer{"ann", "bob"} {
-			for _, isSilent := range []bool{false, true} {
-				g := &longName{isSilent: isSilent, kept: []report.Binding{{Name: string(NameKept("doc", first, ""))}}}
-				g.pin(first, 100, 1)
-				for i := range nights {
-					g.pin("bob", byte(i+1), 1)
-				}
-
-				bob := &Pinner{self: "bob"}
-				_, err := bob.checkOthersLosses(t.Context(), g, []string{"doc"}, g.bindings[0].ID, UnpinOrder{Ask: true})
-				if got, want := err != nil, first == "ann"; got != want {
-					t.Errorf("first version of %s, silent %t: the error is %v, want a question: %t", first, isSilent, err, want)
-				}
-			}
-		}
-	})
-}
-
-func TestUnpinByIDAsksAboutAnotherDevicesEarlierVersion(t *testing.T) {
-	g := &longName{}
-	g.pin("ann", 1, 1)
-	g.pin("bob", 2, 1)
-	if _, err := (&Pinner{self: "bob"}).UnpinContent(t.Context(), g, content.ID{2}, UnpinOrder{Ask: true}); err == nil {
-		t.Error("UnpinContent has not asked")
-	}
-}
-
 func TestRepeatedPinsKeepTheOtherPinners(t *testing.T) {
 	forShortAndLong(t, func(t *testing.T, nights int) {
 		g := &longName{}
@@ -111,19 +82,6 @@ func TestRepeatedPinsKeepTheOtherPinners(t *testing.T) {
 		others, isOwn := (&Pinner{self: "ann"}).listOtherPinners(t.Context(), g, g.bindings[0])
 		if !slices.Equal(others, []report.Peer{"bob"}) || !isOwn {
 			t.Errorf("listOtherPinners = %v, %t; want bob, true", others, isOwn)
-		}
-	})
-}
-
-func TestUnpinAsksNothingAboutVersionsBeforeAnUnpin(t *testing.T) {
-	forShortAndLong(t, func(t *testing.T, nights int) {
-		g := &longName{}
-		g.pin("ann", 100, 1)
-		g.pin("ann", 0, 1)
-		g.pin("bob", 1, nights)
-
-		if others, err := (&Pinner{self: "bob"}).checkOthersLosses(t.Context(), g, []string{"doc"}, content.ID{1}, UnpinOrder{Ask: true}); len(others) > 0 || err != nil {
-			t.Errorf("checkOthersLosses = %v, %v; want nothing", others, err)
 		}
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/coord/internal/replica"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
@@ -38,7 +39,7 @@ func findKept(ctx context.Context, cl Client, name share.Name, device report.Pee
 	return keptPin{}, false, nil
 }
 
-// listKept yields the second names under which the last versions of devices are kept, as far as this member knows.
+// listKept yields the second names under which the versions of devices are kept, as far as this member knows.
 func listKept(cl Client, name share.Name) iter.Seq2[SecondName, report.Binding] {
 	return func(yield func(SecondName, report.Binding) bool) {
 		for _, b := range cl.NamesWithPrefix(keptPrefix(name)) {
@@ -59,7 +60,7 @@ func (pn *Pinner) isKeptForSelf(text string, name share.Name) bool {
 // listOtherPinners is ListOtherPinners, except that a kept version is never that of the device that has bound it.
 func (pn *Pinner) listOtherPinners(ctx context.Context, cl Client, b report.Binding) (others []report.Peer, isOwn bool) {
 	if second, _ := ParseSecondName(b.Name); second.IsKept() {
-		return nil, second.IsKeptFor(pn.self)
+		return nil, second.IsOwnedBy(pn.self)
 	}
 	return ListOtherPinners(b, readPinnersHistory(ctx, cl, b.Name, b.ID), pn.self)
 }
@@ -74,6 +75,23 @@ func (pn *Pinner) keepForDevice(ctx context.Context, cl Client, v version, devic
 		kept.name = NameKept(v.Name, device, pn.aliasOf(device))
 	}
 	return report.KeptVersion{Name: string(kept.name), ID: v.ID, Device: device}, pinUnderSecondName(ctx, cl, v, kept.name)
+}
+
+// keepFirstForDevice pins v as the first version of a device. One from an earlier history of the name stays beside it.
+func (pn *Pinner) keepFirstForDevice(ctx context.Context, cl Client, v version, device report.Peer) (report.KeptVersion, error) {
+	kept := report.KeptVersion{ID: v.ID, Device: device, IsFirst: true}
+	for n := 1; ; n++ {
+		second := NameFirst(v.Name, device, pn.aliasOf(device), n)
+		kept.Name = string(second)
+
+		b, err := cl.Resolve(ctx, kept.Name, wire.ReadFresh)
+		if errors.Is(err, wire.ErrNotFound) {
+			return kept, pinUnderSecondName(ctx, cl, v, second)
+		}
+		if err != nil || b.ID == v.ID {
+			return kept, err
+		}
+	}
 }
 
 func (pn *Pinner) aliasOf(device report.Peer) string {
@@ -146,7 +164,30 @@ func (pn *Pinner) releaseOwnKept(ctx context.Context, cl Client, name share.Name
 	if err != nil || current.ID != p.ID || isBeingReplaced {
 		return err
 	}
+
+	if kept.ID != p.ID && pn.isOnlyOfEndedHistory(cl, name) {
+		if _, err := pn.keepFirstForDevice(ctx, cl, kept.version, pn.self); err != nil {
+			return err
+		}
+	}
 	return unpinIfBoundTo(ctx, cl, string(kept.name), kept.ID)
+}
+
+// isOnlyOfEndedHistory reports whether this device's last version has outlasted another device's unpin, and is also its first one.
+// The name no longer has it as an earlier version then.
+func (pn *Pinner) isOnlyOfEndedHistory(cl Client, name share.Name) bool {
+	var last, first uint64
+	for second, b := range listKept(cl, name) {
+		switch {
+		case second.IsKeptFor(pn.self):
+			last = b.Index
+		case second.IsFirstOf(pn.self):
+			first = max(first, b.Index)
+		}
+	}
+
+	end := replica.FindEnd(cl.History(string(name)))
+	return first < last && last < end.Index && !pn.isSelf(end.By)
 }
 
 // releaseKeptOfLeavers removes the second names of name that are kept for devices that have left. After an error, the next

@@ -29,7 +29,6 @@ const (
 	NoObjection Objection = ""
 	OtherDevice Objection = "other_device" // the name belongs to another device
 	EmptyDir    Objection = "empty"        // an empty directory would replace a full one
-	NeedsAdmin  Objection = "needs_admin"  // no answer helps
 )
 
 // Precautions are taken before a name moves.
@@ -60,32 +59,6 @@ func ListOtherPinners(b report.Binding, history []report.Binding, self report.Pe
 	}
 	isOwn = slices.Contains(pinners, self)
 	return slices.DeleteFunc(pinners, func(p report.Peer) bool { return p == self }), isOwn
-}
-
-// Removal has the facts about a request that unpins a name.
-type Removal struct {
-	IsOwn   bool // this device has pinned the version, or the version is kept for it
-	IsKept  bool // the name is that of a device's last version
-	IsAdmin bool
-	MayAsk  bool
-
-	IsOfMember bool // a device that is still a member relies on the version
-	IsForced   bool // the user agrees that another device may lose it
-}
-
-// JudgeRemoval decides whether a name may be unpinned.
-func JudgeRemoval(r Removal) Objection {
-	switch {
-	case r.IsOwn:
-		return NoObjection
-	case r.IsKept && !r.IsAdmin:
-		return NeedsAdmin
-	case r.IsForced:
-		return NoObjection
-	case r.MayAsk || r.IsOfMember:
-		return OtherDevice
-	}
-	return NoObjection
 }
 
 // HasAnyCopy reports whether a member has a replica, even if that member is offline now.

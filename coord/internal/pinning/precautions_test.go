@@ -76,25 +76,6 @@ func TestJudgeReplacement(t *testing.T) {
 	}
 }
 
-func TestJudgeRemoval(t *testing.T) {
-	for r, want := range map[Removal]Objection{
-		{IsOwn: true, IsKept: true, MayAsk: true}: NoObjection,
-		{}:                            NoObjection,
-		{MayAsk: true}:                OtherDevice,
-		{IsKept: true, MayAsk: true}:  NeedsAdmin,
-		{IsKept: true, IsAdmin: true}: NoObjection,
-		{IsKept: true, IsAdmin: true, MayAsk: true}: OtherDevice,
-		{IsOfMember: true}:                          OtherDevice,
-		{IsOfMember: true, IsAdmin: true}:           OtherDevice,
-		{IsOfMember: true, IsForced: true}:          NoObjection,
-		{IsKept: true, IsForced: true}:              NeedsAdmin,
-	} {
-		if got := JudgeRemoval(r); got != want {
-			t.Errorf("JudgeRemoval(%+v) = %q, want %q", r, got, want)
-		}
-	}
-}
-
 func TestVersionsArePromisedOnlyIfMembersKeepThem(t *testing.T) {
 	stored := []report.Version{{Copies: []report.Peer{"nas"}}}
 	for name, x := range map[string]struct {

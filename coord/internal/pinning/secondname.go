@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -15,9 +16,10 @@ import (
 // A version that must outlast its name gets a second name. For the group, that is an ordinary pin, so members of all versions
 // of the program keep and repair it. The name itself says what it is for, because the group's state has no field for that:
 //
-//	Documents.kept-ann-3f9a1c   the last version of a device; the digits are from a hash of its peer ID
-//	Documents.path-7be204       the last version from one path of a device; see Origins
-//	Documents.before-loss       made only by release 0.3.0, when most files were gone; also with -2 or -3
+//	Documents.kept-ann-3f9a1c        the last version of a device; the digits are from a hash of its peer ID
+//	Documents.kept-annfirst-80c2d4   the first version of a device, after the name was unpinned; the digits are from another hash
+//	Documents.path-7be204            the last version from one path of a device; see Origins
+//	Documents.before-loss            made only by release 0.3.0, when most files were gone; also with -2 or -3
 
 const (
 	lossNamesMax = 3
@@ -47,11 +49,23 @@ func NameKept(name share.Name, device report.Peer, alias string) share.Name {
 	return keptPrefix(name) + share.Name(label+makeTag(string(device)))
 }
 
+// NameFirst returns a second name for the first version of a device. n counts from 1, because each history of a name has its own.
+// The tag is not that of NameKept, so that no release replaces this version by a later one.
+func NameFirst(name share.Name, device report.Peer, alias string, n int) share.Name {
+	label := makeLabel(alias) + "first"
+	if n > 1 {
+		label += strconv.Itoa(n)
+	}
+	return keptPrefix(name) + share.Name(label+"-"+makeFirstTag(device))
+}
+
 // makeLabel returns the form that an alias has within a name. It may be empty.
 func makeLabel(alias string) string {
 	label := notInLabel().ReplaceAllString(strings.ToLower(alias), "")
 	return label[:min(len(label), labelMax)]
 }
+
+func makeFirstTag(device report.Peer) string { return makeTag("first " + string(device)) }
 
 // keptPrefix returns the beginning of all results of NameKept for a name.
 func keptPrefix(name share.Name) share.Name { return shortenBase(name) + ".kept-" }
@@ -102,11 +116,19 @@ func (n SecondName) MainName() (_ share.Name, ok bool) {
 	return n.base, n.base != "" && len(n.base) <= baseBytesMax
 }
 
-// IsKept reports whether it is the name of some device's last version.
+// IsKept reports whether it is the name of some device's first or last version.
 func (n SecondName) IsKept() bool { return n.tag != "" }
 
 // IsKeptFor reports whether it is the name of this device's last version.
 func (n SecondName) IsKeptFor(device report.Peer) bool { return n.tag == makeTag(string(device)) }
+
+// IsFirstOf reports whether it is the name of this device's first version.
+func (n SecondName) IsFirstOf(device report.Peer) bool { return n.tag == makeFirstTag(device) }
+
+// IsOwnedBy reports whether it is the name of this device's first or last version.
+func (n SecondName) IsOwnedBy(device report.Peer) bool {
+	return n.IsKeptFor(device) || n.IsFirstOf(device)
+}
 
 // BelongsTo reports whether it is a second name of name.
 func (n SecondName) BelongsTo(name share.Name) bool {

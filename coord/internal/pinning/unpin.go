@@ -1,7 +1,6 @@
 package pinning
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -13,126 +12,196 @@ import (
 	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
-// This file removes names, unless they are the last version of another device.
+// This file removes names. stakes.go finds out whose versions they have, and which of those stay.
 
 // UnpinOrder has the fields of UnpinOrder in package coord, which documents them.
 type UnpinOrder struct {
-	What  string
-	Now   bool
-	Ask   bool
-	Force bool
+	What string
+	Now  bool
 }
 
-// UnpinContent removes all names of a content.
-func (pn *Pinner) UnpinContent(ctx context.Context, cl Client, id content.ID, order UnpinOrder) (_ *report.Unpinned, err error) {
-	pins, _ := cl.PinsOf(ctx, []content.ID{id}, wire.ReadStale) // empty after an error
-	var names []string
+// UnpinContent removes the names of a content. If this device has some of them, those of other devices stay.
+func (pn *Pinner) UnpinContent(ctx context.Context, cl Client, id content.ID, order UnpinOrder) (*report.Unpinned, error) {
+	u, err := pn.beginUnpin(ctx, cl, order)
+	if err != nil {
+		return nil, err
+	}
+	pins, err := cl.PinsOf(ctx, []content.ID{id}, wire.ReadFresh)
+	if err != nil {
+		return nil, err
+	}
+	var pin report.Pin // the group answers for a content that is not pinned
 	if len(pins) > 0 {
-		names = pins[0].Names
+		pin = pins[0]
+	}
+
+	names, err := u.chooseNames(ctx, pin)
+	if err != nil {
+		return nil, err
 	}
 	for _, name := range names {
-		if err := pn.checkMayUnpin(ctx, cl, name, order); err != nil && !errors.Is(err, wire.ErrNotFound) {
+		if err := u.settleSecondNames(ctx, name); err != nil {
 			return nil, err
 		}
 	}
-	others, err := pn.checkOthersLosses(ctx, cl, names, id, order)
-	if err != nil {
-		return nil, err
-	}
 
-	done := &report.Unpinned{Others: others}
-	done.Index, err = cl.UnpinContent(ctx, id, report.ExpectAny)
+	staysPinned := len(names) < len(pin.Names) || u.keeps(id)
+	if staysPinned {
+		err = u.removeNames(ctx, names)
+	} else {
+		u.done.Index, err = cl.UnpinContent(ctx, id, report.ExpectAny)
+	}
 	if err != nil {
 		return nil, err
 	}
-	return done, pn.completeUnpin(ctx, cl, id, names, order.Now, done)
+	return u.complete(ctx, id, names)
 }
 
 // UnpinName removes a name from the group.
-func (pn *Pinner) UnpinName(ctx context.Context, cl Client, name share.Name, expect report.Expect, order UnpinOrder) (_ *report.Unpinned, err error) {
-	done := &report.Unpinned{}
-	if err := pn.checkMayUnpin(ctx, cl, string(name), order); err != nil {
-		return done, err
+func (pn *Pinner) UnpinName(ctx context.Context, cl Client, name share.Name, expect report.Expect, order UnpinOrder) (done *report.Unpinned, err error) {
+	for range replaceTries {
+		done, err = pn.tryUnpinName(ctx, cl, name, expect, order)
+		hasNewVersion := errors.Is(err, wire.ErrConflict) && expect == report.ExpectAny
+		if !hasNewVersion {
+			break
+		}
 	}
-	var id content.ID // zero if this peer is no member
-	if h := cl.History(string(name)); len(h) > 0 {
-		id = h[0].ID
-	}
-	others, err := pn.checkOthersLosses(ctx, cl, []string{string(name)}, id, order)
-	if err != nil {
-		return done, err
-	}
-
-	done.Index, err = cl.Unpin(ctx, string(name), expect)
-	if err != nil || id.IsZero() {
-		return done, err
-	}
-	done.Others = others
-	return done, pn.completeUnpin(ctx, cl, id, []string{string(name)}, order.Now, done)
+	return done, err
 }
 
-const forceHint = "the group may have that device's last copies; to unpin it anyway, add --force, or the field force in the API"
+func (pn *Pinner) tryUnpinName(ctx context.Context, cl Client, name share.Name, expect report.Expect, order UnpinOrder) (*report.Unpinned, error) {
+	b, err := cl.Resolve(ctx, string(name), wire.ReadFresh)
+	if err != nil {
+		return nil, err
+	}
+	if expect != report.ExpectAny && expect != report.Expect(b.Index) {
+		return nil, explainJustChanged(name)
+	}
+	u, err := pn.beginUnpin(ctx, cl, order)
+	if err != nil {
+		return nil, err
+	}
 
-// checkMayUnpin returns an error if the name belongs to another device, and the user must agree or has no right to it.
-func (pn *Pinner) checkMayUnpin(ctx context.Context, cl Client, name string, order UnpinOrder) error {
-	second, _ := ParseSecondName(name)
-	if order.Force && !second.IsKept() {
+	found, err := u.readStakes(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	if err := u.checkRight(found); err != nil {
+		return nil, err
+	}
+	if err := u.settleSecondNames(ctx, found); err != nil {
+		return nil, err
+	}
+
+	names := []stakes{found}
+	if err := u.removeNames(ctx, names); err != nil {
+		return nil, err
+	}
+	return u.complete(ctx, b.ID, names)
+}
+
+func explainJustChanged(name share.Name) error {
+	return Errorf(wire.ErrConflict, "%s has just changed", share.Escape(string(name))).WithHint("repeat the command")
+}
+
+// unpinning is one request that unpins something.
+type unpinning struct {
+	pinner  *Pinner
+	client  Client
+	order   UnpinOrder
+	members []report.Member
+	isAdmin bool
+
+	done     report.Unpinned
+	losers   []report.Peer // other devices whose versions get no second name
+	released []content.ID  // contents whose second names were removed
+}
+
+func (pn *Pinner) beginUnpin(ctx context.Context, cl Client, order UnpinOrder) (*unpinning, error) {
+	members, err := cl.Members(ctx, wire.ReadStale)
+	return &unpinning{pinner: pn, client: cl, order: order, members: members, isAdmin: pn.isAdminAmong(members)}, err
+}
+
+// takesAll reports whether the versions of other members go as well.
+func (u *unpinning) takesAll() bool { return u.isAdmin && u.order.Now }
+
+func (u *unpinning) keeps(id content.ID) bool {
+	return slices.ContainsFunc(u.done.Kept, func(k report.KeptVersion) bool { return k.ID == id })
+}
+
+// checkRight returns an error if only other devices may unpin a name.
+func (u *unpinning) checkRight(s stakes) error {
+	if s.mayBeUnpinnedBy(u.pinner.self, u.isAdmin, u.members) {
 		return nil
 	}
-	b, err := cl.Resolve(ctx, name, wire.ReadFresh)
-	if err != nil {
-		return err
-	}
-	members, err := cl.Members(ctx, wire.ReadStale)
-	if err != nil {
-		return err
-	}
 
-	others, isOwn := pn.listOtherPinners(ctx, cl, b)
-	owner := cmp.Or(findMember(members, others), b.By)
-	if second.IsKept() {
-		owner = findKeeper(members, second)
+	owner := u.pinner.describeOwner(findMember(u.members, s.owners))
+	e := Errorf(share.ErrRefused, "%q belongs to %s", share.Escape(u.order.What), owner)
+	switch second, _ := ParseSecondName(s.current.Name); {
+	case slices.ContainsFunc(s.owners, second.IsFirstOf):
+		e = Errorf(share.ErrRefused, "%q is the first version of %s", share.Escape(u.order.What), owner)
+	case second.IsKept():
+		e = Errorf(share.ErrRefused, "%q is the last version of %s", share.Escape(u.order.What), owner)
 	}
-
-	r := Removal{IsOwn: isOwn, IsKept: second.IsKept(), IsAdmin: pn.isAdminAmong(members), MayAsk: order.Ask,
-		IsOfMember: hasMember(members, owner), IsForced: order.Force}
-	switch JudgeRemoval(r) {
-	case NeedsAdmin:
-		return Errorf(share.ErrRefused, "%q is the last version of %s", share.Escape(name), pn.describeOwner(owner)).
-			WithHint("only that device or an admin can unpin it").OfKind(kindDenied)
-	case OtherDevice:
-		return pn.explainOtherDevice(order.What, owner).WithHint(forceHint)
-	}
-	return nil
+	return e.WithHint("only that device or an admin can unpin it").OfKind(kindDenied)
 }
 
-// checkOthersLosses returns the other devices that lose a version when these names of a content are unpinned. An earlier version
-// of another device is an error if the user must agree.
-func (pn *Pinner) checkOthersLosses(ctx context.Context, cl Client, names []string, id content.ID, order UnpinOrder) (sharereport.Sentence, error) {
-	if others := pn.mentionOtherPinners(ctx, cl, names, id); len(others) > 0 {
-		return others, nil
+// chooseNames returns the names that a request for the ID of a pin removes.
+func (u *unpinning) chooseNames(ctx context.Context, pin report.Pin) ([]stakes, error) {
+	if len(pin.Names) == 0 {
+		return nil, u.checkRight(stakes{owners: []report.Peer{pin.By}})
 	}
 
-	for _, name := range names {
-		if IsSecondName(name) { // its earlier contents are versions of the main name
-			continue
+	var own, ordinary, allowed []stakes
+	var refusal error
+	for _, name := range pin.Names {
+		b, err := u.client.Resolve(ctx, name, wire.ReadFresh)
+		if errors.Is(err, wire.ErrNotFound) || (err == nil && b.ID != pin.ID) {
+			return nil, explainJustChanged(share.Name(name))
 		}
-		owner := pn.findOwnerOfEarlier(ctx, cl, name)
-		if owner == "" {
-			continue
-		}
-
-		members, err := cl.Members(ctx, wire.ReadStale)
 		if err != nil {
 			return nil, err
 		}
-		if JudgeRemoval(Removal{MayAsk: order.Ask, IsOfMember: hasMember(members, owner), IsForced: order.Force}) == OtherDevice {
-			return nil, Errorf(share.ErrRefused, "earlier versions of %q belong to %s", share.Escape(order.What), pn.describeOwner(owner)).
-				OfKind(kindOtherDevice).WithKey("", pn.ownerValues(owner)).WithHint(forceHint)
+		s, err := u.readStakes(ctx, b)
+		if err != nil {
+			return nil, err
 		}
-		return pn.peerDisplayName(owner), nil
+
+		if err := u.checkRight(s); err != nil {
+			refusal = err
+			continue
+		}
+		allowed = append(allowed, s)
+		switch {
+		case slices.Contains(s.owners, u.pinner.self):
+			own = append(own, s)
+		case !s.isKept():
+			ordinary = append(ordinary, s)
+		}
 	}
-	return nil, nil
+
+	switch {
+	case len(allowed) == 0:
+		return nil, refusal
+	case u.takesAll():
+		return allowed, nil
+	case len(own) > 0:
+		return own, nil
+	case len(ordinary) > 0:
+		return ordinary, nil
+	}
+	return allowed, nil
+}
+
+// removeNames fails if a name has got a new version, which may be another member's.
+func (u *unpinning) removeNames(ctx context.Context, names []stakes) (err error) {
+	for _, s := range names {
+		u.done.Index, err = u.client.Unpin(ctx, s.current.Name, report.Expect(s.current.Index))
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func hasMember(members []report.Member, device report.Peer) bool {
@@ -149,16 +218,6 @@ func findMember(members []report.Member, devices []report.Peer) report.Peer {
 	return ""
 }
 
-// findKeeper returns the member for which a version is kept, or "".
-func findKeeper(members []report.Member, second SecondName) report.Peer {
-	for _, m := range members {
-		if second.IsKeptFor(m.Peer) {
-			return m.Peer
-		}
-	}
-	return ""
-}
-
 func (pn *Pinner) isAdminAmong(members []report.Member) bool {
 	return slices.ContainsFunc(members, func(m report.Member) bool { return pn.isSelf(m.Peer) && m.Roles.Has(report.RoleAdmin) })
 }
@@ -168,23 +227,30 @@ func (pn *Pinner) isAdmin(ctx context.Context, cl Client) bool {
 	return pn.isAdminAmong(members)
 }
 
-// completeUnpin is called after names of a content were removed. If the content is not pinned any more, it records the ID in
-// done. With deleteNow, it makes the members delete their replicas, and for an admin also the earlier versions of the names.
-func (pn *Pinner) completeUnpin(ctx context.Context, cl Client, id content.ID, names []string, deleteNow bool, done *report.Unpinned) error {
-	for _, name := range names {
-		pn.origins.remove(ownedKey{cl.GroupID(), share.Name(name).Lookup()})
+// complete is called after names of a content were removed. With the order Now, it makes the members delete their replicas, and
+// for an admin also the earlier versions of the names.
+func (u *unpinning) complete(ctx context.Context, id content.ID, removed []stakes) (*report.Unpinned, error) {
+	cl, done := u.client, &u.done
+	var names []string
+	for _, s := range removed {
+		names = append(names, s.current.Name)
+		u.pinner.origins.remove(ownedKey{cl.GroupID(), share.Name(s.current.Name).Lookup()})
 	}
-	var unneeded []content.ID
+	done.Others = u.pinner.mentionDevices(u.losers)
+	done.Kept = slices.DeleteFunc(done.Kept, func(k report.KeptVersion) bool { return slices.Contains(names, k.Name) })
+
+	unneeded := u.released
 	pins, err := cl.PinsOf(ctx, []content.ID{id}, wire.ReadStale)
-	if err == nil && len(pins) == 0 { // after an error, the names are removed anyway
+	if err == nil && len(pins) == 0 && !u.keeps(id) { // after an error, the names are removed anyway
 		done.ID = id
-		unneeded = []content.ID{id}
+		unneeded = append(unneeded, id)
 	}
-	if !deleteNow {
-		return nil
+	if !u.order.Now {
+		return done, nil
 	}
-	earlier := listEarlierVersions(ctx, cl, names, id)
-	if pn.isAdmin(ctx, cl) {
+
+	earlier := slices.DeleteFunc(listEarlierVersions(ctx, cl, names, id), u.keeps)
+	if u.isAdmin {
 		unneeded = append(unneeded, earlier...)
 	} else {
 		done.EarlierStay = len(earlier) > 0
@@ -192,10 +258,10 @@ func (pn *Pinner) completeUnpin(ctx context.Context, cl Client, id content.ID, n
 	for batch := range slices.Chunk(unneeded, idsPerRequest) {
 		done.Silent, err = cl.Discard(ctx, batch, done.Index)
 		if err != nil {
-			return err
+			return done, err
 		}
 	}
-	return nil
+	return done, nil
 }
 
 // listEarlierVersions returns the contents other than last that some names had, and that members may still store.
@@ -215,23 +281,16 @@ func listEarlierVersions(ctx context.Context, cl Client, names []string, last co
 	return ids
 }
 
-// mentionOtherPinners lists the other peers that have pinned a content under these names.
-func (pn *Pinner) mentionOtherPinners(ctx context.Context, cl Client, names []string, id content.ID) (list sharereport.Sentence) {
-	listed := map[report.Peer]bool{}
-	for _, name := range names {
-		if second, _ := ParseSecondName(name); second.IsKept() {
-			continue // the device that has given this name does not rely on it
+// mentionDevices lists each device once.
+func (pn *Pinner) mentionDevices(devices []report.Peer) (list sharereport.Sentence) {
+	for i, device := range devices {
+		if slices.Contains(devices[:i], device) {
+			continue
 		}
-		for _, p := range ListPinners(readPinnersHistory(ctx, cl, name, id), id) {
-			if pn.isSelf(p) || listed[p] {
-				continue
-			}
-			listed[p] = true
-			if len(list) > 0 {
-				list = append(list, sharereport.SentencePart{Text: ", "})
-			}
-			list = append(list, pn.peerDisplayName(p)...)
+		if len(list) > 0 {
+			list = append(list, sharereport.SentencePart{Text: ", "})
 		}
+		list = append(list, pn.peerDisplayName(device)...)
 	}
 	return list
 }

@@ -35,7 +35,7 @@ func (pn *Pinner) UnpinCurrentVersion(ctx context.Context, cl Client, name share
 	current := versions.List[0]
 	isExpected := current.IsCurrent && (expect == report.ExpectAny || expect == report.Expect(current.Index))
 	if !isExpected {
-		return nil, Errorf(wire.ErrConflict, "%s has just changed", share.Escape(string(name))).WithHint("repeat the command")
+		return nil, explainJustChanged(name)
 	}
 
 	before, step := JudgeWayBack(versions, cl.History(string(name)))
@@ -47,12 +47,15 @@ func (pn *Pinner) UnpinCurrentVersion(ctx context.Context, cl Client, name share
 			WithHint("start the members that are offline; to remove all versions, leave out the # and the ID")
 	}
 
-	if err := pn.checkMayUnpin(ctx, cl, string(name), order); err != nil {
+	u, err := pn.beginUnpin(ctx, cl, order)
+	if err != nil {
 		return nil, err
 	}
-	others := pn.mentionOtherPinners(ctx, cl, []string{string(name)}, current.ID)
 	now, err := readBoundVersion(ctx, cl, name, current.Binding)
 	if err != nil {
+		return nil, err
+	}
+	if err := u.keepCurrentForOthers(ctx, current.Binding, now); err != nil {
 		return nil, err
 	}
 	index, err := pn.pinInPlaceOf(ctx, cl, before, now, current.Binding)
@@ -60,16 +63,40 @@ func (pn *Pinner) UnpinCurrentVersion(ctx context.Context, cl Client, name share
 		return nil, err
 	}
 
-	done := &report.Unpinned{Index: index, Others: others, Current: before.Binding, EndedExpiry: !now.Expires.IsZero()}
-	goesAtOnce := order.Now && pn.isAdmin(ctx, cl)
+	done := &report.Unpinned{Index: index, Others: pn.mentionDevices(u.losers), Kept: u.done.Kept, Current: before.Binding, EndedExpiry: !now.Expires.IsZero()}
+	goesAtOnce := u.takesAll()
 	if !goesAtOnce && isAlsoOlderThan(before, versions) {
 		done.StaysAsEarlier = true
 		return done, nil
 	}
 
-	done.Later = !goesAtOnce
-	done.Silent, err = cl.DiscardVersion(ctx, VersionDiscard{name, []content.ID{current.ID}, index, done.Later})
+	done.Later = !goesAtOnce && !u.keeps(current.ID)
+	done.Silent, err = cl.DiscardVersion(ctx, VersionDiscard{name, []content.ID{current.ID}, index, !goesAtOnce})
 	return done, err
+}
+
+// keepCurrentForOthers is called before the current version of a name is taken back. It is the last one of each member that has
+// pinned it. The result is an error if this device may not take it back.
+func (u *unpinning) keepCurrentForOthers(ctx context.Context, b report.Binding, current version) error {
+	others, isOwn := u.pinner.listOtherPinners(ctx, u.client, b)
+	if !isOwn {
+		if err := u.checkRight(stakes{current: b, owners: others}); err != nil {
+			return err
+		}
+	}
+
+	for _, device := range others {
+		if u.takesAll() || !hasMember(u.members, device) || IsSecondName(b.Name) {
+			u.losers = append(u.losers, device)
+			continue
+		}
+		kept, err := u.pinner.keepForDevice(ctx, u.client, current, device)
+		if err != nil {
+			return err
+		}
+		u.done.Kept = append(u.done.Kept, kept)
+	}
+	return nil
 }
 
 // isAlsoOlderThan reports whether somebody has gone back from another version to the current one. To take that back is no reason

@@ -17,6 +17,9 @@ import (
 // MayBeCut reports whether the group's state may have forgotten entries before those of a history.
 func MayBeCut(history []pinset.Binding) bool { return len(history) >= pinset.HistoryMax }
 
+// FindEnd returns the last unpin that has ended the versions of a name, or the zero value.
+func FindEnd(history []pinset.Binding) pinset.Binding { return findRemoval(history) }
+
 // HasOnlyHad reports whether a name has had no other content since its history began. It is false if that is unknown.
 func HasOnlyHad(history []pinset.Binding, id content.ID) bool {
 	removal := findRemoval(history)

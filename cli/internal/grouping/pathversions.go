@@ -1,0 +1,35 @@
+package grouping
+
+import (
+	"github.com/p2pshare/p2pshare/cli/control/groups"
+	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/human"
+)
+
+// printPathVersions prints the answer for p2pshare pins NAME/PATH. It makes no table, because a table may break a long command.
+func printPathVersions(con *console.Console, all groups.PinVersions) {
+	for _, v := range all.Versions {
+		size := ""
+		if v.Path.What != "" {
+			size = human.Size(v.Path.Size)
+		}
+		con.PrintResult(v, "%s  %9s  %-7s  %s", formatVersionDate(v.Date), size, v.Path.Change, describePathVersion(v))
+	}
+	noteDoubtsAboutVersions(con, all, readMemberNames(con))
+}
+
+// describePathVersion returns the command that restores the path, or the reason why there is none.
+func describePathVersion(v groups.PinVersion) string {
+	switch {
+	case v.Path.What != "":
+		return "p2pshare get " + fault.QuoteForShell(v.Path.What)
+	case v.Path.Change == groups.PathRemoved:
+		return "this version does not have it"
+	case v.Incomplete:
+		return "no member that is online has all of this version"
+	case v.What == "":
+		return "this version is encrypted, and this device can't open it"
+	}
+	return "this version could not be read now"
+}
