@@ -119,6 +119,8 @@ func noteUnpinned(con *console.Console, d *groups.Unpinned, now bool) {
 	switch {
 	case d.IsEarlier && len(d.Silent) > 0:
 		con.PrintNote("%s did not answer, and may still have this version: repeat the command when they are online", human.Plural(len(d.Silent), "member"))
+	case d.ID.IsZero() && len(d.Kept) > 0 && !now:
+		con.PrintNote("any other version goes after a day, unless the name is pinned again")
 	case d.ID.IsZero(): // still pinned, or unknown
 	case !now:
 		con.PrintNote("members keep their copies for a day if they have space; to pin it again: p2pshare pin %s", d.ID)

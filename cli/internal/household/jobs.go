@@ -27,6 +27,8 @@ type job struct {
 	isAccident bool // the folder's disk was not mounted
 	isSafe     bool // a screen has said that the group has one of the states
 	isUnpinned bool
+
+	hasLostName bool // its name was unpinned, so at most a second name has it
 }
 
 // beginJob starts an owner's nightly job. It waits for all copies only if no member sleeps.

@@ -10,6 +10,7 @@ import (
 //   - A name brings its newest version that has a complete copy.
 //   - The first version of a name stays. The last one of each UTC day stays for a week, which is longer than a history.
 //   - Without room, another version may go for a later one of the same person.
+//   - An unpin leaves another member's first and last versions.
 //   - Neither an empty mount point nor another person's job takes the last good version.
 type ledger struct {
 	story        *Story
@@ -26,13 +27,24 @@ func (l *ledger) listJobs(name *owner) []*job {
 	return slices.DeleteFunc(slices.Clone(l.jobs), func(j *job) bool { return !j.owner.sharesNameWith(name) })
 }
 
-// noteUnpinned ends all versions of a name, except another person's last one if this person's job has taken the name from it.
+// noteUnpinned ends all versions of a name, except the first and the last safe one of another person's laptop. The last one of a lost
+// laptop stays only if this person's job has taken the name from it.
 func (l *ledger) noteUnpinned(by *owner) {
+	jobs := l.listJobs(by)
+	isOfMember := func(j *job) bool {
+		return j.owner != by && j.command.device == j.owner.laptop && j.isSafe && !j.isUnpinned
+	}
+	ofMember := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return !isOfMember(j) })
+
 	hasTakenName := false
 	hasMetOther := false
-	for _, j := range slices.Backward(l.listJobs(by)) {
+	for _, j := range slices.Backward(jobs) {
 		isLastOfOther := j.owner != by && !hasMetOther
-		j.isUnpinned = j.isUnpinned || !(isLastOfOther && hasTakenName)
+		isFirstOrLast := len(ofMember) > 0 && (j == ofMember[0] || (j == ofMember[len(ofMember)-1] && isLastOfOther))
+		stays := isFirstOrLast || (isLastOfOther && hasTakenName)
+
+		j.hasLostName = true
+		j.isUnpinned = j.isUnpinned || !stays
 		hasTakenName = hasTakenName || (j.owner == by && j.isSafe)
 		hasMetOther = hasMetOther || j.owner != by
 	}
@@ -63,7 +75,7 @@ func (l *ledger) checkNewest(c *command, name *owner, saved []string) {
 	}
 	for _, j := range slices.Backward(l.listJobs(name)) {
 		switch {
-		case j.isUnpinned:
+		case j.hasLostName:
 			return
 		case c.exit == exitDone && j.isAmong(got):
 			l.story.Counts["names that brought their newest version"]++

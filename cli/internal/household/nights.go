@@ -186,9 +186,10 @@ func (f *family) pinEmptyMountPoint(o *owner) {
 
 func (f *family) unpinFolder(o *owner) {
 	c := f.runUnattended(o.laptop, "unpin", o.folder)
+	mentionsOther := strings.Contains(c.screen.String(), "also pinned by") || strings.Contains(c.screen.String(), "stays pinned as")
 	switch {
 	case c.isRunning() || c.exit != exitDone:
-	case o.isSealing() && strings.Contains(c.screen.String(), "also pinned by"): // only a plain pin had the name
+	case o.isSealing() && mentionsOther: // only a plain pin had the name
 		f.backups.noteUnpinned(&owner{folder: o.folder})
 	default:
 		f.backups.noteUnpinned(o)

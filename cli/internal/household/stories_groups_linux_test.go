@@ -103,10 +103,12 @@ func TestUnpinNamesOthersAndCanBeUndone(t *testing.T) {
 		}
 		w.saveFile(eve, "film", "another")
 		w.expect(eve, exitRefused, "pin film", bob.id+".* pinned it", "^hint: .*another --name")
+		w.expect(ann, exitDone, "unpin "+w.capture(bob, "unpin film", "last version of "+ann.id+` stays pinned as (\S+)`))
+		w.expect(ann, exitDone, "pin film --wait")
 		w.deleteFile(ann, "film")
 		w.deleteFile(bob, "film")
 		for _, what := range []string{id, "film"} {
-			w.expect(ann, exitDone, "unpin film", "also pinned by .*"+bob.id, "to pin it again: p2pshare pin "+id)
+			w.expect(ann, exitDone, "unpin film", "to pin it again: p2pshare pin "+id)
 			w.expect(ann, exitDone, "pin --wait "+what, "^pinned  film ", "^copies  3 of 3 are verified$")
 		}
 	})

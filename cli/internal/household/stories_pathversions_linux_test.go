@@ -27,7 +27,7 @@ func (w *world) expectChanges(d *device, what, want string) (commands []string) 
 
 func TestPinsListsTheChangesOfOnePath(t *testing.T) {
 	testset.Long(t, "takes much processor time")
-	for name, pin := range map[string]string{"plain": pinDocs, "sealed": sealDocs} {
+	for name, pin := range map[string]string{"plain": pinDocsOnce, "sealed": sealDocs} {
 		t.Run(name, func(t *testing.T) {
 			tellStory(t, func(w *world) {
 				ann, _, _ := w.addLoneStorer()
@@ -64,8 +64,8 @@ func TestPinsListsTheChangesOfOnePath(t *testing.T) {
 func TestPinsOfAPathNamesVersionsOfOfflineMembers(t *testing.T) {
 	tellStory(t, func(w *world) {
 		ann, _, storer := w.addLoneStorer()
-		w.pinNight(ann, "0", pinDocs)
-		w.pinNight(ann, "1", pinDocs)
+		w.pinNight(ann, "0", pinDocsOnce)
+		w.pinNight(ann, "1", pinDocsOnce)
 		w.expectChanges(ann, "docs/a.txt", "changed oldest")
 
 		storer.switchOff()

@@ -9,9 +9,16 @@ import (
 	"github.com/p2pshare/p2pshare/node/testset"
 )
 
+// addTwoWriters returns an admin, and two members that are none.
+func (w *world) addTwoWriters() (nas, ann, bob *device) {
+	nas, ann, bob = w.addServer("nas"), w.addServer("ann"), w.addServer("bob")
+	w.createGroup(nas, ann, bob)
+	return nas, ann, bob
+}
+
 func TestUnpinRefusesAnotherMembersName(t *testing.T) {
 	tellStory(t, func(w *world) {
-		nas, ann, bob := w.addOffice()
+		nas, ann, bob := w.addTwoWriters()
 		for _, name := range []string{"photos", "film"} {
 			w.saveFile(ann, name, name)
 			w.expect(ann, exitDone, "pin --wait "+name)
@@ -41,7 +48,7 @@ func TestUnpinKeepsFirstAndLastVersionsOfOthers(t *testing.T) {
 	}{"short": {nights: 1}, "long": {nights: 17}, "by ID": {nights: 1, isByID: true}} {
 		t.Run(name, func(t *testing.T) {
 			tellStory(t, func(w *world) {
-				nas, ann, bob := w.addOffice()
+				nas, ann, bob := w.addTwoWriters()
 				for _, text := range []string{"first", "middle", "last"} {
 					w.pinNight(ann, text, pinDocs)
 				}
@@ -85,7 +92,7 @@ func (w *world) restartAfter(pause time.Duration, devices ...*device) {
 func TestAdminsUnpinNowTakesVersionsOfOthers(t *testing.T) {
 	testset.Long(t, "takes much processor time")
 	tellStory(t, func(w *world) {
-		nas, ann, bob := w.addOffice()
+		nas, ann, bob := w.addTwoWriters()
 		w.pinNight(ann, "first", pinDocs)
 		w.pinNight(ann, "last", pinDocs)
 		w.pinNight(bob, "of Bob", pinDocs)
@@ -98,7 +105,7 @@ func TestAdminsUnpinNowTakesVersionsOfOthers(t *testing.T) {
 
 func TestUnpinOfSharedContentLeavesTheOthersNames(t *testing.T) {
 	tellStory(t, func(w *world) {
-		_, ann, bob := w.addOffice()
+		_, ann, bob := w.addTwoWriters()
 		for _, name := range []string{"film", "movie"} {
 			w.saveFile(ann, name, "film")
 			w.expect(ann, exitDone, "pin --wait "+name)
@@ -115,11 +122,11 @@ func TestUnpinOfSharedContentLeavesTheOthersNames(t *testing.T) {
 func TestUnpinKeepsSealedVersionsOfOthers(t *testing.T) {
 	testset.Long(t, "takes much processor time")
 	tellStory(t, func(w *world) {
-		_, ann, bob := w.addOffice()
+		_, ann, bob := w.addTwoWriters()
 		w.pinNight(ann, "first", sealDocs)
 		w.pinNight(ann, "last", sealDocs)
 		w.copyPhrase(ann, bob)
-		w.pinNight(bob, "of Bob", sealDocs)
+		w.pinNight(bob, "of Bob", sealDocs+"--reader none")
 
 		first := w.capture(bob, "unpin docs", `first version of \S+ stays pinned as (\S+)`)
 		w.expect(ann, exitDone, "get -o back @office/"+first)
@@ -132,7 +139,7 @@ func TestUnpinKeepsSealedVersionsOfOthers(t *testing.T) {
 func TestOnlyVersionOutlastsAnUnpinAndTheNextPin(t *testing.T) {
 	testset.Long(t, "takes much processor time")
 	tellStory(t, func(w *world) {
-		nas, ann, bob := w.addOffice()
+		nas, ann, bob := w.addTwoWriters()
 		w.pinNight(ann, "first", pinDocs)
 		w.pinNight(bob, "of Bob", pinDocs)
 		w.expect(bob, exitDone, "unpin docs")
@@ -144,6 +151,8 @@ func TestOnlyVersionOutlastsAnUnpinAndTheNextPin(t *testing.T) {
 		w.expectText(nas, "back/a.txt", "first")
 	})
 }
+
+const pinDocsOnce = pinDocs + "--replicas 1 "
 
 // addLoneStorer returns two members that store nothing, and the one that stores, which has no vote.
 func (w *world) addLoneStorer() (ann, bob, storer *device) {
@@ -158,12 +167,12 @@ func TestUnpinWaitsOnlyForAMemberWithAnothersVersion(t *testing.T) {
 	testset.Long(t, "takes much processor time")
 	tellStory(t, func(w *world) {
 		ann, bob, storer := w.addLoneStorer()
-		w.pinNight(ann, "first", pinDocs)
-		w.pinNight(ann, "last", pinDocs)
-		w.pinNight(bob, "of Bob", pinDocs)
+		w.pinNight(ann, "first", pinDocsOnce)
+		w.pinNight(ann, "last", pinDocsOnce)
+		w.pinNight(bob, "of Bob", pinDocsOnce)
 		for _, text := range []string{"old", "new"} {
 			w.saveFile(bob, "own", text)
-			w.expect(bob, exitDone, "pin --replace --wait own")
+			w.expect(bob, exitDone, "pin --replace --wait --replicas 1 own")
 		}
 
 		storer.switchOff()
