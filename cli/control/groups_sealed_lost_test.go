@@ -84,7 +84,10 @@ func TestSealedFileIsFoundByID(t *testing.T) {
 	if got := must(o.client[o.bob].Get(t.Context(), jobs.GetRequest{What: id.String(), Dir: t.TempDir()}, nil, nothing))(t); got.Name != "plan.txt" || !got.Kept {
 		t.Errorf("got %+v", got)
 	}
-	must(o.client[o.bob].Unpin(t.Context(), groups.PinRequest{What: id.String(), Force: true}))(t)
+	if _, err := o.client[o.bob].Unpin(t.Context(), groups.PinRequest{What: id.String()}); err == nil || !strings.Contains(err.Error(), "belongs to") {
+		t.Errorf("the unpin of a reader returns %v, want a refusal", err)
+	}
+	must(o.client[o.ann].Unpin(t.Context(), groups.PinRequest{What: id.String()}))(t)
 	for line := range o.client[o.bob].Pins(t.Context(), nil) {
 		t.Errorf("still pinned: %+v", line)
 	}

@@ -18,7 +18,7 @@ func UnpinCommand(con *console.Console) *cobra.Command {
 	var req groups.PinRequest
 	cmd := &cobra.Command{
 		Use:   "unpin WHAT…",
-		Short: "Remove a name, or a file with all your names for it, from the group",
+		Short: "Remove a name, or your names for a file, from the group",
 		Long: `Members keep their copies for a day, unless another pin needs the space. If the name is
 pinned again by then, it keeps its versions. --now deletes the copies at once.
 
