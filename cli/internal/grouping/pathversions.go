@@ -1,6 +1,10 @@
 package grouping
 
 import (
+	"os"
+	"path"
+	"strings"
+
 	"github.com/p2pshare/p2pshare/cli/control/groups"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
@@ -23,7 +27,7 @@ func printPathVersions(con *console.Console, all groups.PinVersions) {
 func describePathVersion(v groups.PinVersion) string {
 	switch {
 	case v.Path.What != "":
-		return "p2pshare get " + fault.QuoteForShell(v.Path.What)
+		return "p2pshare get " + fault.QuoteForShell(v.Path.What) + chooseTargetFlag(v)
 	case v.Path.Change == groups.PathRemoved:
 		return "this version does not have it"
 	case v.Incomplete:
@@ -32,4 +36,19 @@ func describePathVersion(v groups.PinVersion) string {
 		return "this version is encrypted, and this device can't open it"
 	}
 	return "this version could not be read now"
+}
+
+// chooseTargetFlag returns "", unless the working directory has the name already. The version is then saved beside that, with its date.
+func chooseTargetFlag(v groups.PinVersion) string {
+	name := path.Base(v.Path.What)
+	if _, err := os.Lstat(name); err != nil {
+		return ""
+	}
+
+	extension := path.Ext(name)
+	if extension == name {
+		extension = ""
+	}
+	dated := strings.TrimSuffix(name, extension) + v.Date.Local().Format("_2006-01-02_15.04.05") + extension
+	return " -o " + fault.QuoteForShell(dated)
 }

@@ -46,8 +46,12 @@ func TestPinsListsTheChangesOfOnePath(t *testing.T) {
 				commands := w.expectChanges(ann, "docs/tax/form", "removed changed added")
 				w.expect(ann, exitDone, commands[1])
 				w.expectText(ann, "form", "one")
-				w.expect(ann, exitDone, commands[0]+" -o newer")
-				w.expectText(ann, "newer", "two")
+
+				commands = w.expectChanges(ann, "docs/tax/form", "removed changed added")
+				w.expect(ann, exitDone, commands[0])
+				_, beside, _ := strings.Cut(commands[0], " -o ")
+				w.expectText(ann, beside, "two")
+				w.expectText(ann, "form", "one")
 
 				commands = w.expectChanges(ann, "docs/tax/", "changed changed changed added")
 				w.expect(ann, exitDone, commands[1])
