@@ -74,7 +74,9 @@ func (s *Server) withName(ctx context.Context, g coord.Known, req PinRequest, pa
 	req.named, err = s.namePath(ctx, g, req, path)
 	if req.named.Reason == report.NameIsOwn {
 		req.except = content.ID{} // the new name needs a version, even if the files have not changed
-		req.Replicas = cmp.Or(req.Replicas, s.findEarlierReplicas(ctx, g, path))
+		replicas, original := s.findEarlierTerms(ctx, g, path)
+		req.Replicas = cmp.Or(req.Replicas, replicas)
+		req.Hidden = req.Hidden || (original.Hidden && original.HiddenRule == "")
 	}
 	return req, err
 }
@@ -126,18 +128,18 @@ func describeRepeatedPin(j repeating.Job) report.PathPin {
 	return report.PathPin{Name: name, IsSealed: true}
 }
 
-// findEarlierReplicas returns the number of replicas that a repetition has had under its earlier name, or 0.
-func (s *Server) findEarlierReplicas(ctx context.Context, g coord.Known, path string) int {
+// findEarlierTerms returns what a repetition has had under its earlier name, or zero values.
+func (s *Server) findEarlierTerms(ctx context.Context, g coord.Known, path string) (replicas int, _ share.Original) {
 	j, isRepeated := s.findRepeat(g, path)
 	if !isRepeated {
-		return 0
+		return 0, share.Original{}
 	}
 
 	pins, _, _ := s.cfg.Coord.Client(g.ID).PinsOf(ctx, []content.ID{j.Version.ID}, coord.ReadOptions{}, false) // empty after an error
 	if len(pins) == 0 {
-		return 0
+		return 0, share.Original{}
 	}
-	return pins[0].Replicas
+	return pins[0].Replicas, pins[0].Source.OriginalOf(share.Name(j.Version.Name))
 }
 
 // handOverName is called when a path has got a version under a name in the group. before is its repetition until then, or zero.

@@ -47,8 +47,7 @@ type PinRequest struct {
 	Now   bool `json:"now,omitempty"`   // for DELETE: delete the replicas now, instead of after a day; for an admin, also those of earlier versions and of other members
 	Brief bool `json:"brief,omitempty"` // without Wait: leave the replicas and their holders out of the answer, which is then faster
 
-	// It has no effect.
-	Ask        bool `json:"ask,omitempty"`
+	Ask        bool `json:"ask,omitempty"`         // has no effect
 	AllowEmpty bool `json:"allow_empty,omitempty"` // true: a directory without files may replace one with files
 
 	// Seconds, at least an hour, after which this peer pins the path again, for as long as the name is pinned. It implies "replace",
@@ -132,12 +131,9 @@ type (
 	KeptVersion = report.KeptVersion
 )
 
-// The kinds of the errors that a client can turn into a question.
-const (
-	KindOtherDevice = "pin_other_device"
-	// KindEmpty is for an empty directory that would replace a full one. To agree, repeat the request with AllowEmpty.
-	KindEmpty = "pin_empty"
-)
+// KindEmpty is the kind of the error for an empty directory that would replace a full one. To agree, repeat the request with
+// AllowEmpty.
+const KindEmpty = "pin_empty"
 
 // Copied reports the state of a pin's replicas to a client that waits for them.
 type Copied struct {

@@ -61,7 +61,7 @@ type PinVersion struct {
 	Gaps *share.Gaps `json:"gaps,omitempty"`
 	Path *PathChange `json:"path,omitempty"` // what this version has at the path from the request; left out: the request has none
 
-	index uint64 // log index of the binding
+	index    uint64 // log index of the binding
 	original share.Original
 }
 

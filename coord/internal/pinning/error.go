@@ -20,7 +20,6 @@ type Error struct {
 
 // The values of Error.Kind that clients act on.
 const (
-	kindOtherDevice = "pin_other_device"
 	kindEmpty       = "pin_empty"
 	kindPinConflict = "pin_conflict"
 	kindDenied      = "denied"

@@ -73,6 +73,8 @@ func JudgeHidden(f HiddenFacts) HiddenChoice {
 	case f.IsSealed: // only its readers see them
 	case f.HasHomeFolder && !wasOn:
 		return HiddenChoice{Reason: HiddenInHomeFolder, NeedsFlag: mayRefuse}
+	case isFirst && f.Repetition == RepetitionRuns && !isSwitchedOn: // a repetition of 0.7.0 gets its own name
+		return HiddenChoice{Reason: HiddenNotInEarlier}
 	case f.IsGroupOpen:
 		return HiddenChoice{Rule: names.HiddenWithheld, Reason: HiddenInOpenGroup, NeedsFlag: isFirst && mayRefuse}
 	}

@@ -33,6 +33,7 @@ func TestJudgeHidden(t *testing.T) {
 		"the flag beats all guards":   {HiddenFacts{IsAskedFor: true, IsShared: true, HasHomeFolder: true, IsGroupOpen: true}, asked},
 		"the flag is remembered":      {HiddenFacts{Earlier: after(asked), HasHomeFolder: true, IsGroupOpen: true}, asked},
 		"sealed files need no guard":  {HiddenFacts{IsSealed: true, IsShared: true, HasHomeFolder: true, IsGroupOpen: true}, included},
+		"a run that gets a new name":  {HiddenFacts{Repetition: RepetitionRuns}, old},
 		"a share":                     {HiddenFacts{IsShared: true}, unshared},
 		"a share with them":           {HiddenFacts{IsShared: true, ShareHasHidden: true}, included},
 		"a share that gets them":      {HiddenFacts{Earlier: after(unshared), IsShared: true, ShareHasHidden: true}, included},

@@ -27,8 +27,7 @@ type Objection string
 
 const (
 	NoObjection Objection = ""
-	OtherDevice Objection = "other_device" // the name belongs to another device
-	EmptyDir    Objection = "empty"        // an empty directory would replace a full one
+	EmptyDir    Objection = "empty" // an empty directory would replace a full one
 )
 
 // Precautions are taken before a name moves.

@@ -204,12 +204,6 @@ func (r *replacer) explainEmpty() error {
 		WithHint("check that its disk is mounted; if it is meant to be empty, add --allow-empty").OfKind(kindEmpty)
 }
 
-// explainOtherDevice returns the error that makes a client ask. owner is empty if it is unknown.
-func (pn *Pinner) explainOtherDevice(name string, owner report.Peer) *Error {
-	return Errorf(share.ErrRefused, "%q belongs to %s", share.Escape(name), pn.describeOwner(owner)).
-		OfKind(kindOtherDevice).WithKey("", pn.ownerValues(owner))
-}
-
 func (pn *Pinner) describeOwner(owner report.Peer) sharereport.Sentence {
 	if owner == "" {
 		return sharereport.Sentencef("a device that is no member")

@@ -148,7 +148,7 @@ func (pn *Pinner) recordForPin(ctx context.Context, g report.Known, order Order,
 	here.hiddenReason = hidden.Reason
 
 	earlier := func(ctx context.Context) []share.Indexed {
-		return pn.ListEarlier(ctx, g.ID, cmp.Or(order.renewedName, order.Target.Name, shared.Name, share.Name(filepath.Base(path))), path)
+		return pn.ListEarlier(ctx, g.ID, order.Target.Name, path)
 	}
 	now, warnings, err := pn.records.MakeForPin(ctx, here.owner, path, hidden.IsIncluded, share.Backup{Earlier: earlier, Busy: slices.Clone(order.busy)})
 	if errors.Is(err, share.ErrRefused) {
