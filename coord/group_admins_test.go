@@ -199,6 +199,8 @@ func TestNewAdminKeepsMembersThatAreOff(t *testing.T) {
 			}
 			return leader > 0
 		})
+		w.pin(leader, id, "after the election") // a new leader's first entries would change what the survey has shown
+		synctest.Wait()
 
 		if err := w.recover(leader, id, RecoverOptions{Key: w.recovery}); err != nil {
 			t.Fatal(err)

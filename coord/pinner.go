@@ -171,9 +171,10 @@ func (pn *Pinner) RefuseIfNameSealed(ctx context.Context, g Known, what string) 
 	return pn.pins.RefuseIfNameSealed(ctx, g, what)
 }
 
-// ListEarlier is share.Backup.Earlier for a path that is pinned under a name, which may be that of a sealed directory.
-func (c *Coord) ListEarlier(ctx context.Context, g Known, name share.Name, path string) []share.Indexed {
-	return c.pinner.pins.ListEarlier(ctx, g.ID, name, path)
+// BackupOf returns what stands in for the unreadable files of a path that is pinned under a name, which may be that of a sealed
+// directory.
+func (c *Coord) BackupOf(g Known, name share.Name, path string) share.Backup {
+	return c.pinner.pins.BackupOf(g.ID, name, path)
 }
 
 // ListLeftOut yields the local name of a group and an absolute path for the first files that were left out of each pin, because

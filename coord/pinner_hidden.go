@@ -2,6 +2,7 @@ package coord
 
 import (
 	"context"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord/internal/pinning"
@@ -67,6 +68,11 @@ func (cl pinningClient) IsOpen(ctx context.Context) (bool, error) {
 		}
 	}
 	return st.Open, nil
+}
+
+func (cl pinningClient) UnpinnedSince(at time.Time) (list []Binding) {
+	cl.viewOwnState(func(s *pinset.State) { list = s.UnpinnedSince(at.UnixMilli()) })
+	return list
 }
 
 func (cl pinningClient) ListFolders() (list []OwnFolder) {

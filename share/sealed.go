@@ -33,6 +33,10 @@ func MeantOf(e Indexed) Meant { return reader.ResolvedFromIndex(e) }
 // are, and count is the number of all.
 func (l *Library) SealForPin(ctx context.Context, path string, includeHidden bool, readers []peer.ID, b *Backup, w io.Writer, progress func(report.Progress)) (h seal.Head, problems []report.Problem, count int64, err error) {
 	err = callIfOpen(l, func() error {
+		if err := l.mounts.Check(path); err != nil {
+			return err
+		}
+
 		chosen, err := sealing.Selection{Hidden: includeHidden}.AddOptionsOfShare(l.access, path)
 		if err != nil {
 			return err

@@ -157,7 +157,7 @@ func (x *Index) prepareSealedVersion(ctx context.Context, group coord.Known, o S
 	hadHidden := chosen.Hidden || pinned.head.Original.Hidden
 	o.Hidden = includesHidden(o, bound, hadHidden)
 	readers := x.chooseReaders(o.Readers, chosen)
-	backup := &share.Backup{Earlier: func(ctx context.Context) []share.Indexed { return x.cfg.Coord.ListEarlier(ctx, group, s.Pin, o.Path) }}
+	backup := new(x.cfg.Coord.BackupOf(group, s.Pin, o.Path))
 	var plain seal.Head
 	if pinned.known || left.known {
 		now, problems, count, err := x.cfg.Library.SealForPin(ctx, o.Path, o.Hidden, readers, backup, io.Discard, o.Progress)

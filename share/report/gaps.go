@@ -21,6 +21,8 @@ type PinGap struct {
 	Kind GapKind    `json:"kind"` // carried: it is from an earlier version; changed: it may be damaged; missing: the version lacks it
 
 	IsFile bool `json:"is_file,omitempty"` // false: it may be a folder
+	// For a carried gap: log index of the version that was made when the files could last be read.
+	From uint64 `json:"-"`
 }
 
 // Concerns reports whether the gap is at, inside or above a path of the pinned folder. The empty path is the whole folder.

@@ -235,6 +235,9 @@ func (s *Server) findAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 		out.Begin(api.ContentTypeLines)
 	}
 	if err := job.Complete(ctx); err != nil {
+		for _, text := range listRunWarnings(encodePinned(g, job.Pinned, nil)) { // the version stays pinned
+			out.Warn("", text)
+		}
 		return nil, err
 	}
 

@@ -131,7 +131,7 @@ phrase can open it.`,
 	flags.StringVar(&req.Name, "name", "", "pin the path as `NAME`, also in later versions")
 	flags.BoolVar(&req.Wait, "wait", false, "wait until the copies are made and verified")
 	flags.IntVar(&req.Copies, "copies", 0, "like --wait, but only for the first `K` copies")
-	flags.BoolVar(&req.Hidden, "hidden", false, "include hidden files even of a shared or home folder, or if everyone may read the group")
+	flags.BoolVar(&req.Hidden, "hidden", false, "include hidden files where they would stay out")
 	flags.BoolVar(&req.Adopt, "adopt", false, "count the file that this device shares as its copy")
 	flags.BoolVar(&req.Replace, "replace", false, "pin it even if the name means another file in the group")
 	flags.BoolVar(&req.AllowEmpty, "allow-empty", false, "with --replace: let a folder without files replace one with files")

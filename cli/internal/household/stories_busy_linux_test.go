@@ -1,6 +1,7 @@
 package household
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/testset"
+	"golang.org/x/sys/unix"
 )
 
 // goOn appends to the file until stop is called, which also closes it.
@@ -112,5 +114,86 @@ func TestCarriedFileReachesAHolderThatNeverHadIt(t *testing.T) {
 		w.expect(ann, exitDone, "get @office/docs -o back")
 		w.expectText(ann, "back/ledger", "yesterday")
 		w.expectText(ann, "back/letter", "new")
+	})
+}
+
+func TestNewestStateIsCarriedOverWhenItsHolderIsBack(t *testing.T) {
+	tellOfBothKinds(t, func(w *world, nas, ann *device, flags string) {
+		usb := w.addServer("usb")
+		w.expect(usb, exitDone, "group join "+w.invite(nas, "--role storage"))
+		flags += " --replicas 2"
+		w.saveFile(ann, "docs/ledger", "Monday")
+		w.expect(ann, exitDone, "pin docs"+flags)
+
+		w.expect(nas, exitDone, "group set --capacity 100K") // so only usb gets the next version
+		w.saveFile(ann, "docs/ledger", "Tuesday")
+		w.saveNoise(ann, "docs/large")
+		w.expect(ann, exitDone, "pin docs"+flags+" --copies 1")
+		usb.switchOff()
+		w.expect(nas, exitDone, "group set --capacity 1G")
+
+		stop := w.beginExport(ann, "docs/ledger").goOn()
+		defer stop()
+		w.saveFile(ann, "docs/letter", "Wednesday")
+		w.expect(ann, exitPartial, "pin docs"+flags+" --copies 1", "ledger is carried over")
+		w.expect(ann, exitDone, "get @office/docs -o wednesday")
+		w.expectText(ann, "wednesday/ledger", "Monday")
+
+		usb.machine.Plug(w.home.wires, usb.host)
+		w.launchDaemon(usb)
+		w.repeatUntil(ann, "pins", "ok 2/2")
+		w.expect(ann, exitPartial, "pin docs"+flags, "ledger is carried over")
+		w.expect(ann, exitDone, "get @office/docs -o thursday")
+		w.expectText(ann, "thursday/ledger", "Tuesday")
+	})
+}
+
+func TestRestoredDatabaseGetsNoOldLog(t *testing.T) {
+	const database = "SQLite format 3\x00"
+	for _, what := range []string{"app", "app/notes.db -o app/notes.db"} {
+		tellOfBothKinds(t, func(w *world, _, ann *device, flags string) {
+			w.saveFile(ann, "app/notes.db", database+"pinned")
+			w.expect(ann, exitDone, "pin app"+flags)
+			w.saveFile(ann, "app/notes.db", database+"after a crash")
+			w.saveFile(ann, "app/notes.db-wal", "a deletion")
+
+			w.expect(ann, exitDone, "get --force @office/"+what)
+
+			w.expectText(ann, "app/notes.db", database+"pinned")
+			w.expectText(ann, "app/.p2pshare-old/yours/notes.db-wal", "a deletion")
+			if _, err := os.Stat(filepath.Join(ann.dir, "app/notes.db-wal")); err == nil {
+				w.t.Error("the old log is still beside the database")
+			}
+		})
+	}
+}
+
+func TestUnmountedDiskNeverEmptiesAPin(t *testing.T) {
+	testset.Long(t, "takes much processor time")
+	if !enterNamespaces(t) {
+		return
+	}
+
+	tellOfBothKinds(t, func(w *world, _, ann *device, flags string) {
+		for _, at := range []string{"usb", "docs/photos"} {
+			dir := filepath.Join(ann.dir, at)
+			w.must(errors.Join(os.MkdirAll(dir, 0o755), unix.Mount("disk", dir, "tmpfs", 0, "mode=755")))
+			w.saveFile(ann, at+"/beach", "sand")
+			pinned, _, _ := strings.Cut(at, "/")
+			w.expect(ann, exitDone, "pin "+pinned+flags)
+
+			w.must(unix.Unmount(dir, unix.MNT_DETACH))
+			w.saveFile(ann, at+"/stray", "written while the disk was out")
+		}
+		w.expect(ann, exitRefused, "pin usb"+flags, "its disk is not mounted")
+
+		w.moveEntry(ann, "docs", "moved")
+		w.expect(ann, exitPartial, "pin moved --name docs"+flags, "photos is carried over")
+		w.expect(ann, exitDone, "get @office/docs -o back")
+		w.expectText(ann, "back/photos/beach", "sand")
+		w.expectText(ann, "back/photos/stray", "written while the disk was out")
+
+		w.saveFile(ann, "moved/photos/beach", "copied from the disk")
+		w.expect(ann, exitDone, "pin moved"+flags)
 	})
 }

@@ -1,6 +1,7 @@
 package household
 
 import (
+	"regexp"
 	"testing"
 	"time"
 
@@ -108,5 +109,11 @@ func TestGrantToEveryoneNeedsForceForHiddenFiles(t *testing.T) {
 		w.expect(ann, exitDone, pinDocs)
 		w.expect(ann, exitRefused, grant, `hidden files of docs#\w+, such as .env`)
 		w.expect(ann, exitDone, grant+" --force")
+
+		w.expect(ann, exitDone, "group revoke everyone reader")
+		w.expect(ann, exitDone, "unpin docs")
+		screen := w.expect(ann, exitRefused, grant, `hidden files of docs#\w+, such as .env`) // members serve it for another day
+		w.expect(ann, exitDone, "unpin --now "+regexp.MustCompile(`docs#\w+`).FindString(screen))
+		w.repeatUntil(ann, grant, "^granted")
 	})
 }

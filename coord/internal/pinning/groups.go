@@ -3,6 +3,7 @@ package pinning
 import (
 	"context"
 	"iter"
+	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/coord/report"
@@ -42,6 +43,8 @@ type Client interface {
 	AnyMemberStoresNothing(context.Context) bool
 	// IsOpen reports whether everyone may read the group.
 	IsOpen(context.Context) (bool, error)
+	// UnpinnedSince returns the last bindings of the names that were unpinned since a time. Only a member knows them.
+	UnpinnedSince(time.Time) []report.Binding
 	// ListFolders returns the names of all directories, with the ID, end and source of their pins. Only a member knows them.
 	ListFolders() []report.OwnFolder
 	// HasLeft reports whether a device has left the group by its own request, and can pin no more. Only a member knows that.

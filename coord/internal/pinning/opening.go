@@ -2,8 +2,10 @@ package pinning
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/coord/report"
@@ -29,8 +31,21 @@ func (pn *Pinner) CheckMayOpen(ctx context.Context, cl Client) error {
 			return err
 		}
 	}
+
+	for _, b := range cl.UnpinnedSince(time.Now().Add(-unpinnedFor)) {
+		if IsSealed(b.Name) || (b.Kind != report.KindDir && !isHiddenPath(b.Name)) {
+			continue
+		}
+		err := pn.checkEarlierMayOpen(ctx, cl, share.Name(b.Name), report.Pin{Kind: report.KindDir})
+		if err != nil && !errors.Is(err, wire.ErrNotFound) {
+			return err
+		}
+	}
 	return nil
 }
+
+// unpinnedFor is longer than the day for which members keep and serve the versions of an unpinned name, because some were off.
+const unpinnedFor = 7 * 24 * time.Hour
 
 func (pn *Pinner) checkPinMayOpen(ctx context.Context, cl Client, p report.Pin) error {
 	if slices.ContainsFunc(p.Names, IsSealed) {

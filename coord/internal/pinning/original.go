@@ -109,7 +109,9 @@ func (pn *Pinner) compareWithSeal(ctx context.Context, job *Job) {
 		return
 	}
 
-	now, _, _, err := pn.cfg.Library.SealForPin(ctx, job.Path, h.Original.Hidden, h.Readers, nil, io.Discard, job.order.Sealed.Progress)
+	var found share.Backup
+	now, _, _, err := pn.cfg.Library.SealForPin(ctx, job.Path, h.Original.Hidden, h.Readers, &found, io.Discard, job.order.Sealed.Progress)
+	job.checks.hasOpenDatabase = found.HasOpenDatabase
 	hasLostEntry := errors.Is(err, fs.ErrNotExist) && !isMissing(job.Path)
 	switch {
 	case hasLostEntry || errors.Is(err, share.ErrModified):

@@ -147,10 +147,9 @@ func (pn *Pinner) recordForPin(ctx context.Context, g report.Known, order Order,
 	}
 	here.hiddenReason = hidden.Reason
 
-	earlier := func(ctx context.Context) []share.Indexed {
-		return pn.ListEarlier(ctx, g.ID, order.Target.Name, path)
-	}
-	now, warnings, err := pn.records.MakeForPin(ctx, here.owner, path, hidden.IsIncluded, share.Backup{Earlier: earlier, Busy: slices.Clone(order.busy)})
+	backup := pn.BackupOf(g.ID, order.Target.Name, path)
+	backup.Busy = slices.Clone(order.busy)
+	now, warnings, err := pn.records.MakeForPin(ctx, here.owner, path, hidden.IsIncluded, backup)
 	if errors.Is(err, share.ErrRefused) {
 		err = pn.restrictedShareError(err.Error(), path)
 	}

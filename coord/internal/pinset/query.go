@@ -327,6 +327,16 @@ func (s *State) History(lookup string) []Binding {
 	return history
 }
 
+// UnpinnedSince returns the last bindings of the names that were unpinned since a time, in Unix milliseconds, and are still unbound.
+func (s *State) UnpinnedSince(at int64) (list []Binding) {
+	for p := range s.unbound.all() {
+		if n := len(p.versions); n > 1 && p.versions[n-1].at >= at {
+			list = append(list, p.versions[n-2].toBinding())
+		}
+	}
+	return list
+}
+
 // ReplacedNames yields the lookup form and the binding of each pinned name that has had another binding.
 func (s *State) ReplacedNames() iter.Seq2[string, Binding] {
 	return func(yield func(string, Binding) bool) {

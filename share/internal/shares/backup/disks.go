@@ -34,11 +34,17 @@ type innerDisks struct {
 	present map[names.Path]names.Kind // what the walk has visited below away, with the directories above it
 }
 
-func (b *Backups) loadDisks(folder string) innerDisks {
-	real := spelling.Real(folder)
+func (b *Backups) loadDisks(folder, movedFrom string) innerDisks {
+	d := innerDisks{folder: spelling.Real(folder), system: b.Mounts.ListBelow(folder), present: map[names.Path]names.Kind{}}
+
 	b.disksMu.Lock()
 	defer b.disksMu.Unlock()
-	return innerDisks{folder: real, system: b.Mounts.ListBelow(folder), before: b.readDisksFile()[real], present: map[names.Path]names.Kind{}}
+	all := b.readDisksFile()
+	d.before = all[d.folder]
+	if d.before == nil && movedFrom != "" {
+		d.before = all[spelling.Real(movedFrom)]
+	}
+	return d
 }
 
 func (b *Backups) readDisksFile() map[string][]string {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"io"
 	"maps"
+	"slices"
+	"strings"
 
 	"github.com/p2pshare/p2pshare/share/internal/lookup/reader"
 	"github.com/p2pshare/p2pshare/share/internal/store/gaps"
@@ -14,12 +16,13 @@ import (
 )
 
 // A hole gets what the newest version has at its path. An older version counts only for the paths that the newer ones name as
-// missing, so that a deleted file never comes back.
+// missing, so that a deleted file never comes back. It also counts if it was offline when a newer one carried over still older files.
 
 // finds says what the earlier versions have for one hole.
 type finds struct {
 	isKnown   bool            // a version has answered for it
 	isCarried bool            // the patch has something of it
+	from      uint64          // see report.PinGap.From
 	gaps      []report.PinGap // those inside it that the new version inherits
 }
 
@@ -43,21 +46,24 @@ func (r *Reading) carryOver(ctx context.Context, p *Patch) map[names.Path]finds 
 		return nil
 	}
 
+	var versions []*earlierVersion
 	for _, e := range r.options.Earlier(ctx) {
+		versions = append(versions, &earlierVersion{Indexed: e})
+	}
+
+	for i, e := range versions {
 		isSingleFile := c.wanted[""] != nil
 		if len(c.wanted) == 0 || isSingleFile != (e.Kind == names.KindFile) {
 			break
 		}
-		v, err := r.backups.Open(ctx, e)
-		if err != nil {
+		if c.open(ctx, e) != nil {
 			continue // its members have just gone offline
 		}
-		r.versions = append(r.versions, v)
 
 		if isSingleFile {
-			c.takeFile(v, e)
-		} else if part, err := c.readPart(v); err == nil {
-			c.takePart(v, part)
+			c.takeFile(e)
+		} else if part, err := c.readPart(e.Version); err == nil {
+			c.takePart(e, c.dropOutdated(ctx, part, e, versions[i+1:]))
 		}
 	}
 
@@ -67,9 +73,80 @@ func (r *Reading) carryOver(ctx context.Context, p *Patch) map[names.Path]finds 
 	return c.found
 }
 
-func (c *carrying) takeFile(v *reader.Version, e report.Indexed) {
-	file := reader.VersionEntry{Entry: names.Entry{Kind: names.KindFile, ID: e.ID, Size: e.Size}}
-	c.addPart(v, c.wanted[""], file)
+// earlierVersion is opened when it is first needed.
+type earlierVersion struct {
+	report.Indexed
+	*reader.Version
+	gaps []report.PinGap
+	err  error
+}
+
+func (c *carrying) open(ctx context.Context, e *earlierVersion) error {
+	if e.Version != nil || e.err != nil {
+		return e.err
+	}
+	e.Version, e.err = c.backups.Open(ctx, e.Indexed)
+	if e.err != nil {
+		return e.err
+	}
+	c.versions = append(c.versions, e.Version)
+
+	if e.Kind == names.KindDir && e.Original.HasGaps {
+		e.gaps, e.err = readGaps(e.Version)
+	}
+	return e.err
+}
+
+func readGaps(v *reader.Version) (list []report.PinGap, _ error) {
+	for line, err := range v.Attrs() {
+		if err != nil || line.Path >= gaps.AfterLines {
+			return list, err
+		}
+		if gap, ok := gaps.ParseLine(line); ok {
+			list = append(list, gap)
+		}
+	}
+	return list, nil
+}
+
+// lastReadAt returns the log index of the version that has read what e has at p, or 0 if e lacks p because it could not be read.
+func (e *earlierVersion) lastReadAt(p names.Path) uint64 {
+	index := e.LogIndex
+	for _, gap := range e.gaps {
+		if gap.Kind != report.GapChanged && strings.HasPrefix(string(p)+"/", string(gap.Path)+"/") {
+			index = min(index, gap.From)
+		}
+	}
+	return index
+}
+
+// dropOutdated returns part as if its version e lacked the files of which one of the older versions has a later state.
+func (c *carrying) dropOutdated(ctx context.Context, part versionPart, e *earlierVersion, older []*earlierVersion) versionPart {
+	for _, gap := range e.gaps {
+		hasLater := func(o *earlierVersion) bool {
+			return o.LogIndex > gap.From && o.Kind == names.KindDir && c.open(ctx, o) == nil && o.lastReadAt(gap.Path) > gap.From
+		}
+		if gap.Kind == report.GapCarried && c.isWanted(gap) && slices.ContainsFunc(older, hasLater) {
+			part.entries = slices.DeleteFunc(part.entries, func(f reader.VersionEntry) bool { return gap.Concerns(f.Path) })
+			part.links = slices.DeleteFunc(part.links, func(l symlinks.Link) bool { return gap.Concerns(names.Path(l.Path)) })
+			gap = report.PinGap{Path: gap.Path, Kind: report.GapMissing}
+		}
+		part.gaps = append(part.gaps, gap)
+	}
+	return part
+}
+
+func (c *carrying) isWanted(gap report.PinGap) bool {
+	for p := range c.wanted {
+		if gap.Concerns(p) {
+			return true
+		}
+	}
+	return false
+}
+
+func (c *carrying) takeFile(e *earlierVersion) {
+	c.addPart(e, c.wanted[""], reader.VersionEntry{Entry: names.Entry{Kind: names.KindFile, ID: e.ID, Size: e.Size}})
 	c.patch.Original = e.Original
 	clear(c.wanted)
 }
@@ -96,9 +173,7 @@ func (c *carrying) readPart(v *reader.Version) (part versionPart, _ error) {
 		if err != nil {
 			return part, err
 		}
-		if gap, ok := gaps.ParseLine(line); ok {
-			part.gaps = append(part.gaps, gap)
-		} else if link, ok := symlinks.ParseLine(line); ok {
+		if link, ok := symlinks.ParseLine(line); ok {
 			part.links = append(part.links, link)
 		} else if c.findHole(line.Path) != nil {
 			part.attrs = append(part.attrs, line)
@@ -108,7 +183,7 @@ func (c *carrying) readPart(v *reader.Version) (part versionPart, _ error) {
 }
 
 // takePart adds part to the patch, and then wants only what its version lacks.
-func (c *carrying) takePart(v *reader.Version, part versionPart) {
+func (c *carrying) takePart(v *earlierVersion, part versionPart) {
 	taken := map[names.Path]bool{} // with the directories above
 	for _, e := range part.entries {
 		h := c.findHole(e.Path)
@@ -147,7 +222,7 @@ func (c *carrying) followGaps(list []report.PinGap, taken map[names.Path]bool) m
 	for _, gap := range list {
 		h := c.findHole(gap.Path)
 		switch {
-		case gap.Kind == report.GapChanged && taken[gap.Path]:
+		case gap.Kind != report.GapMissing && h != nil && taken[gap.Path]:
 			c.inherit(h, gap)
 		case gap.Kind == report.GapMissing:
 			missing[gap.Path] = true
@@ -197,14 +272,17 @@ func (c *carrying) isAllowed(h *hole, e names.Entry) bool {
 	return true
 }
 
-func (c *carrying) addPart(v *reader.Version, h *hole, e reader.VersionEntry) {
+func (c *carrying) addPart(v *earlierVersion, h *hole, e reader.VersionEntry) {
 	if c.patch.Parts[e.Path] != nil {
 		return
 	}
 	c.patch.Parts[e.Path] = &Part{Entry: e.Entry, Open: func() (io.ReadCloser, error) { return v.OpenFile(e) }}
 
 	f := c.found[h.Path]
-	f.isCarried = true
+	if !f.isCarried {
+		f.isCarried = true
+		f.from = v.lastReadAt(h.Path)
+	}
 	c.found[h.Path] = f
 }
 

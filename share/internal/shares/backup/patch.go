@@ -39,7 +39,8 @@ func (p *Patch) IsEmpty() bool { return len(p.Parts)+len(p.Gaps) == 0 }
 
 // Settle must be called once, after the walk. For a single file, the patch is empty or has one part, or there is an error.
 func (r *Reading) Settle(ctx context.Context) (*Patch, error) {
-	p := &Patch{Parts: map[names.Path]*Part{}, Links: map[string]string{}, Gaps: r.unnamed, attrs: map[names.Path]disk.Attrs{}}
+	p := &Patch{Parts: map[names.Path]*Part{}, Links: map[string]string{}, Gaps: r.lasting, attrs: map[names.Path]disk.Attrs{}}
+	r.options.HasOpenDatabase = len(r.databases) > 0
 	for _, e := range r.databases {
 		if err := r.copyDatabase(ctx, p, e); err != nil {
 			r.SetAside(e, err)
@@ -90,7 +91,7 @@ func (r *Reading) settleHole(ctx context.Context, p *Patch, h *hole, found finds
 		return h.Why
 	}
 	p.Problems = append(p.Problems, problem)
-	p.Gaps = append(p.Gaps, report.PinGap{Path: h.Path, Kind: cmp.Or(problem.Gap, report.GapMissing), IsFile: r.isFile(h)})
+	p.Gaps = append(p.Gaps, report.PinGap{Path: h.Path, Kind: cmp.Or(problem.Gap, report.GapMissing), IsFile: r.isFile(h), From: found.from})
 	if found.isCarried {
 		p.Gaps = append(p.Gaps, found.gaps...)
 	}

@@ -42,8 +42,11 @@ type Backups struct {
 
 // Options has the same fields as share.Backup, which documents them.
 type Options struct {
-	Earlier func(context.Context) []report.Indexed
-	Busy    []names.Path
+	Earlier   func(context.Context) []report.Indexed
+	Busy      []names.Path
+	MovedFrom string
+
+	HasOpenDatabase bool
 }
 
 // Reading is one reading of a file or folder. It must be closed.
@@ -62,7 +65,7 @@ type Reading struct {
 	mu        sync.Mutex
 	holes     []*hole          // guarded by mu
 	databases []disk.WalkEntry // guarded by mu
-	unnamed   []report.PinGap  // guarded by mu: entries whose names no listing can have
+	lasting   []report.PinGap  // guarded by mu: see lastingProblems
 
 	versions []*reader.Version // those that a patch reads from
 	copies   string            // directory of the private copies; empty: there are none
@@ -99,7 +102,7 @@ func (r *Reading) Attach(ctx context.Context, w *disk.Walker) (err error) {
 	}
 	r.check = w.Meant
 	r.problem = w.Problem
-	r.disks = r.backups.loadDisks(r.path)
+	r.disks = r.backups.loadDisks(r.path, r.options.MovedFrom)
 
 	w.Problem = r.noteProblem
 	w.Unreadable = func(e disk.UnreadableEntry) { r.addHole(&hole{UnreadableEntry: e}) }
@@ -134,15 +137,19 @@ func IsLeftOutSilently(p report.Problem) bool {
 	return (p.Key == "not_shareable" || p.Key == disk.KeyDataDirectory) && strings.Contains("/"+p.Path, "/.")
 }
 
+// lastingProblems are the keys of the entries that no version can have: bad names, and links that lead out of the folder.
+var lastingProblems = []string{"bad_name", "entry.same_name", disk.KeyUnusableLink, "entry.link_chain", "entry.link_detour"}
+
 // noteProblem passes on a problem of the walk.
 func (r *Reading) noteProblem(p report.Problem) {
 	if IsLeftOutSilently(p) {
 		return
 	}
 
-	if p.Key == "bad_name" || p.Key == "entry.same_name" {
+	if slices.Contains(lastingProblems, p.Key) {
+		path := strings.NewReplacer(`\\`, "%5C", `\x`, "%", `\`, "%").Replace(p.Path) // it is escaped, and a path has no backslash
 		r.mu.Lock()
-		r.unnamed = append(r.unnamed, report.PinGap{Path: names.Path(strings.ReplaceAll(p.Path, `\`, "%")), Kind: report.GapMissing})
+		r.lasting = append(r.lasting, report.PinGap{Path: names.Path(path), Kind: report.GapMissing})
 		r.mu.Unlock()
 	}
 	r.problem(p)

@@ -2,7 +2,7 @@
 //
 // Such a line has a path that no listing can contain, so that earlier releases pass it on and ignore it:
 //
-//	{"path":".gaps.p2p-part/carried/books/ledger.db","mtime":0,"mode":256}
+//	{"path":".gaps.p2p-part/carried/books/ledger.db","mtime":41,"mode":256}
 package gaps
 
 import (
@@ -37,14 +37,16 @@ func FormatLines(list []report.PinGap) (lines []disk.Attrs) {
 			g.IsFile = false
 		}
 
-		line := disk.Attrs{Path: p}
+		line := disk.Attrs{Path: p, Mtime: int64(g.From)}
 		if g.IsFile {
 			line.Mode = fileMode
 		}
 		lines = append(lines, line)
 	}
 
-	slices.SortFunc(lines, func(a, b disk.Attrs) int { return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Mode, b.Mode)) })
+	slices.SortFunc(lines, func(a, b disk.Attrs) int {
+		return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Mode, b.Mode), cmp.Compare(a.Mtime, b.Mtime))
+	})
 	return slices.CompactFunc(lines, func(a, b disk.Attrs) bool { return a.Path == b.Path })
 }
 
@@ -53,7 +55,7 @@ func ParseLine(line disk.Attrs) (g report.PinGap, ok bool) {
 	text, ok := strings.CutPrefix(string(line.Path), string(FirstLine))
 	kind, at, _ := strings.Cut(text, "/")
 
-	g = report.PinGap{Path: names.Path(at), Kind: report.GapKind(kind), IsFile: line.Mode != 0}
+	g = report.PinGap{Path: names.Path(at), Kind: report.GapKind(kind), IsFile: line.Mode != 0, From: uint64(line.Mtime)}
 	if g.Kind != report.GapCarried && g.Kind != report.GapChanged {
 		g.Kind = report.GapMissing
 	}

@@ -84,6 +84,7 @@ func (c *comparer) compareEntries(ctx context.Context) error {
 	g, readCtx := errgroup.WithContext(ctx)
 	g.SetLimit(filesParallel)
 	failed := c.tree.forEachWantedEntry(func(e names.Entry, local string) error {
+		c.update.noteOffered(local)
 		if c.compareWithoutReading(e, local) {
 			return nil
 		}

@@ -48,11 +48,20 @@ func (u *Update) replace(ctx context.Context, local string, id content.ID, renam
 		return err
 	case info.IsDir():
 		return errDirInTheWay(local)
-	case u.mayLose(local, info) || u.hasReceived(ctx, local, info, id):
-		return rename()
 	}
 
-	if err := u.aside.replaceFile(u.root, local, info, rename); err != nil || u.disk != nil {
+	isSetAside := !u.mayLose(local, info) && !u.hasReceived(ctx, local, info, id)
+	if isSetAside {
+		err = u.aside.replaceFile(u.root, local, info, rename)
+	} else {
+		err = rename()
+	}
+	if err != nil {
+		return err
+	}
+
+	hasMovedLogs, err := u.setLogsAside(local)
+	if err != nil || u.disk != nil || (!isSetAside && !hasMovedLogs) {
 		return err
 	}
 	return u.aside.syncNames(u.root)

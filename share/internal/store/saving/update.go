@@ -33,6 +33,8 @@ type Update struct {
 	edited []string         // the local paths of the edits that stay
 	aside  setAsideFiles
 
+	withOwnLogs []string // the local paths of the databases of which the download has a log
+
 	displaced map[string][]*step // by the path that gets another kind: the files that give way
 
 	hasChangedModes, hasChangedTimes bool
