@@ -119,11 +119,12 @@ func TestFailedSealingLeavesNoData(t *testing.T) {
 			t.Errorf("sealing %s has left %v", filepath.Base(path), left)
 		}
 	}
-	restless := filepath.Join(o.ann.dir, "restless")
-	must(0, os.WriteFile(restless, []byte("log"), 0o600))(t)
-	fails(restless, share.ErrModified, func(p share.Progress) {
+	deleted := filepath.Join(o.ann.dir, "deleted")
+	must(0, os.WriteFile(deleted, []byte("log"), 0o600))(t)
+	fails(deleted, os.ErrNotExist, func(p share.Progress) {
 		if p.Total > 0 { // its size was read
-			os.Truncate(restless, p.Total+1)
+			os.Truncate(deleted, p.Total+1)
+			os.Remove(deleted)
 		}
 	})
 	large := filepath.Join(o.ann.dir, "large")
@@ -134,6 +135,28 @@ func TestFailedSealingLeavesNoData(t *testing.T) {
 		want = context.Canceled
 	}
 	fails(large, want, nil)
+}
+
+func TestFileThatChangesDuringEachSealingIsMarked(t *testing.T) {
+	testset.Long(t, "starts a group on the real clock")
+	t.Parallel()
+	o := startOffice(t)
+	_, owner := newOwner(t)
+	must(0, o.ann.sealed.SetOwner(*owner))(t)
+	restless := filepath.Join(o.ann.dir, "restless")
+	must(0, os.WriteFile(restless, []byte("log"), 0o600))(t)
+	grow := func(p share.Progress) {
+		if p.Total > 0 { // its size was read
+			os.Truncate(restless, p.Total+1)
+		}
+	}
+
+	staged := must(o.ann.sealed.Stage(t.Context(), sealed.StageOptions{Group: "office", Path: restless, Progress: grow}))(t)
+	defer staged.Release()
+
+	if !staged.Head.Original.HasGaps || staged.LeftOut != 1 {
+		t.Errorf("staged %+v, want a marked file", staged)
+	}
 }
 
 // A list that can't be read completely hides nothing that was known before.

@@ -183,12 +183,3 @@ func TestPageNamesGaps(t *testing.T) {
 	sees("#send .past .result", missing)
 	sees("#send .past", "From an earlier version, because unreadable when the copy was made: books/ledger.db")
 }
-
-func TestLinkOutOfAPinnedFolderIsAGap(t *testing.T) {
-	forPlainAndSealed(t, func(ann, nas shellUser, flags string) {
-		ann.typeLine(0, "mkdir docs elsewhere && echo dear >docs/letter && ln -s ../elsewhere docs/photos")
-		ann.typeLine(12, "p2pshare pin docs --wait "+flags)
-
-		nas.expect(12, "p2pshare get @fam/docs -o back", lacksText+"photos")
-	})
-}

@@ -187,6 +187,7 @@ func goBack(r *recovery) {
 	r.run("ann", "p2pshare pin Documents --wait", "copies …")
 	r.run("ann", "echo second >Documents/taxes.ods; p2pshare pin Documents --replace --wait", "copies …")
 	r.follow("bob", "pins Documents", nil)
+	r.follow("bob", "pins Documents/taxes.ods", nil)
 	r.follow("bob", "taxes.ods", nil, "saved …")
 	r.run("bob", "cat taxes.ods", "first")
 	r.follow("bob", "--at tuesday", []string{"--at tuesday", "--at today"}, "saved …")

@@ -2,6 +2,7 @@ package language
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
 	"fmt"
 	"io/fs"
 	"math"
@@ -19,6 +20,9 @@ import (
 func readTexts(t *testing.T, tag string) map[string]string {
 	t.Helper()
 	var file any
+	if !jsontext.Value(File(tag)).IsValid() {
+		t.Fatalf("%s.json is no valid JSON, or has a key twice", tag)
+	}
 	if err := json.Unmarshal(File(tag), &file); err != nil {
 		t.Fatalf("%s.json: %v", tag, err)
 	}

@@ -69,7 +69,7 @@ function makePathForm(group, name, versions) {
       h('h3', {}, t.versionsOfWholeFolder))
   }
   return h('div', {},
-    h('form', { class: 'row', onsubmit: act(list) }, h('label', {}, t.versionsOfOneFile, input), suggestions, h('button', {}, t.showChanges)),
+    h('form', { class: 'row', onsubmit: act(list) }, h('label', {}, t.versionsOfOneFile, input), suggestions, h('button', {}, t.listChanges)),
     changes)
 }
 

@@ -22,7 +22,7 @@ export function makeTree(dir, name) {
     top.hidden = false
   }, () => element.open)
   const tree = { dir, name, exclude: [], outcome: makeOutcome(), refresh: loader.refresh }
-  const whole = makeChoice(tree, t.wholeFolder)
+  const whole = makeChoice(tree, t.allParts)
   const level = makeLevel(tree, '')
   const top = h('div', { class: 'tree', hidden: true }, whole.element, level.element)
   const element = h('details', { class: 'panel', ontoggle: loader.refresh },

@@ -137,8 +137,9 @@ func IsLeftOutSilently(p report.Problem) bool {
 	return (p.Key == "not_shareable" || p.Key == disk.KeyDataDirectory) && strings.Contains("/"+p.Path, "/.")
 }
 
-// lastingProblems are the keys of the entries that no version can have: bad names, and links that lead out of the folder.
-var lastingProblems = []string{"bad_name", "entry.same_name", disk.KeyUnusableLink, "entry.link_chain", "entry.link_detour"}
+// lastingProblems are the keys of the entries that no version can have because of their names. A link that leads out of the folder
+// is no gap: a rule leaves it out, as for each way to move a folder.
+var lastingProblems = []string{"bad_name", "entry.same_name"}
 
 // noteProblem passes on a problem of the walk.
 func (r *Reading) noteProblem(p report.Problem) {
