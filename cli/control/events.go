@@ -17,6 +17,7 @@ const (
 	transfersEvery = 250 * time.Millisecond
 	sharesEvery    = time.Second
 	linksEvery     = time.Second
+	choicesEvery   = time.Second
 	surveyEvery    = 5 * time.Second        // for a look at the files of followed directories
 	offersEvery    = 500 * time.Millisecond // for the events "offers" and "inbox"
 	groupsEvery    = time.Second
@@ -36,6 +37,7 @@ type SharesChanged struct {
 //	event: transfers  data: Moving
 //	event: activity   data: ActivityChanged
 //	event: shares     data: SharesChanged
+//	event: choices    data: ChoicesChanged
 //	event: neighbor   data: Neighbor, with its State
 //	event: groups     data: GroupsNow
 //	event: pins       data: PinsNow, one for each group
@@ -69,6 +71,7 @@ func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) {
 	}
 	every(transfersEvery, api.Changed(out, "transfers", s.jobs.Moving))
 	every(sharesEvery, api.Changed(out, "shares", func() any { return &SharesChanged{s.cfg.Library.Revision()} }))
+	every(choicesEvery, api.Changed(out, "choices", s.digestChoices))
 	for _, tell := range s.groups.Followers(ctx, out) {
 		every(groupsEvery, tell)
 	}

@@ -61,6 +61,7 @@ func (s *Server) joinNetwork(r *http.Request, req JoinRequest) (api.Event, error
 	}
 	s.limiting.Lock()
 	defer s.limiting.Unlock()
+	defer s.settingsSaved.Add(1)
 	if !req.TryOnly {
 		if err := attempt.Save(); err != nil {
 			return nil, err

@@ -192,7 +192,7 @@ var describedOperations = map[string]describedOperation{
 		tag: "peer", about: "Everything about this peer at a glance.", answer: Status{}},
 	"GET " + pathEvents: {id: "followEvents", tag: "peer", about: "Follow what changes, as server-sent events: all there is first, then each change.",
 		kind: "text/event-stream", events: map[string]any{"follow": Following{}, "sync": Syncing{}, "groups": groups.GroupsNow{}, "hello": api.Hello{}, "inbox": offers.OffersNow{}, "links": links.LinksNow{}, "neighbor": Neighbor{},
-			"offers": offers.OffersNow{}, "pins": groups.PinsNow{}, "shares": SharesChanged{}, "transfers": jobs.Moving{}, "activity": jobs.ActivityChanged{}}},
+			"offers": offers.OffersNow{}, "pins": groups.PinsNow{}, "shares": SharesChanged{}, "choices": ChoicesChanged{}, "transfers": jobs.Moving{}, "activity": jobs.ActivityChanged{}}},
 	"GET " + pathPeers: {id: "listPeers", tag: "peer", about: "List the connections.",
 		params: []object{query("wait", "boolean", "true: until the network was entered, at most 5 s")}, answer: listAnswer{"PeerList"}, lines: []any{Conn{}}},
 	"GET " + pathNeighbors: {id: "listNeighbors", tag: "peer", about: "List who is on the local network, and what they share.",

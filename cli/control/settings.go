@@ -152,6 +152,7 @@ func (s *Server) changeSettings(r *http.Request, req SettingsRequest) (api.Event
 	if err := s.cfg.Settings.Save(req); err != nil {
 		return nil, err
 	}
+	defer s.settingsSaved.Add(1)
 	if req.Alias != nil {
 		s.alias.Store(req.Alias)
 		s.cfg.Node.SetAlias(*req.Alias)

@@ -90,6 +90,13 @@ function awaitNeighbors() {
   setTimeout(expect, neighborsWaitMax, 0)
 }
 
+// reloadChoices shows what another tab or a command has changed.
+function reloadChoices() {
+  meetPeer()
+  if (places.isShown('settings')) settings.shown().catch(alarm)
+}
+
+let choices // the digest of the settings and contacts
 let version // of the peer that served this page
 let stopped // timer; runs while the peer is unreachable
 
@@ -127,6 +134,10 @@ function listen() {
     shares() {
       library.changed()
       reach.changed()
+    },
+    choices(now) {
+      if (choices && choices !== now.digest) reloadChoices()
+      choices = now.digest
     },
     neighbor(now) {
       updateNeighbor(now)
