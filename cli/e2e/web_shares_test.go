@@ -27,7 +27,7 @@ func menuOf(device string) string {
 func chooseForDevice(b *lab.Chromium, device, entry string) {
 	b.T.Helper()
 	b.Enter(menuOf(device))
-	b.Enter(`.menu:popover-open [aria-label^=` + lab.QuoteJS(entry) + `]`)
+	b.Enter(`.menu:not([hidden]) [aria-label^=` + lab.QuoteJS(entry) + `]`)
 }
 
 // openShares opens the shares of a device by keyboard, as soon as People has counted them.

@@ -188,7 +188,7 @@ func TestPageInChromium(t *testing.T) {
 	b.Run(`location.hash = 'lan'`)
 	const hostileMenu = `[...document.querySelectorAll('#people-list .dots')].find(e => !e.ariaLabel.includes('Ann') && / · /.test(e.closest('li').textContent))`
 	b.Await("the hostile neighbor", hostileMenu)
-	b.Run(hostileMenu + `.click(); document.querySelector('.menu:popover-open [aria-label^="See shares"]').click()`)
+	b.Run(hostileMenu + `.click(); document.querySelector('.menu:not([hidden]) [aria-label^="See shares"]').click()`)
 	b.Await("its share", `document.querySelector('#dialog .note')`)
 	want := `<script>alert(2)</script><b>bold</b> \u{1b}[31mred \u{202e}gnp.exe`
 	if got := b.Text(`document.querySelector('#dialog .note').textContent`); got != want {

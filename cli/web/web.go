@@ -12,6 +12,8 @@
 //
 // The modules import each other in no circle. If a module must call one that imports it, app.js passes it the function.
 //
+// All files must run in Safari 16 and Firefox 115, which cli/page/browsers.js checks. oldbrowser.js tells older ones so.
+//
 // Text from other peers may be hostile, so it is only inserted with textContent. The Content-Security-Policy
 // blocks other ways (Trusted Types).
 package web

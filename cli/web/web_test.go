@@ -28,6 +28,7 @@ func TestModulesImportEachOtherInNoCircle(t *testing.T) {
 		done[name] = true
 	}
 	visit("app.js", nil)
+	visit("oldbrowser.js", nil)
 	visit("folderview-guest.js", nil) // the pages for guests begin there
 	for _, name := range pageFiles(t) {
 		if strings.HasSuffix(name, ".js") && !done[name] {

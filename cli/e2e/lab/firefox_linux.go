@@ -71,10 +71,23 @@ user_pref("ui.prefersReducedMotion", 1);
 // no address. The profile is an empty directory. It skips the test if Firefox is not installed.
 func startFirefox(t testing.TB, netns, profile string) *firefox {
 	t.Helper()
+	f := startFirefoxProgram(t, "firefox-esr", netns, profile)
+	f.Must("session.subscribe", Event{"events": []string{"browsingContext.downloadEnd"}}, nil)
+	return f
+}
+
+// StartOldestFirefox starts Firefox 115, the oldest one that the pages support. It can neither choose nor save files.
+func StartOldestFirefox(t testing.TB, netns string) Browser {
+	t.Helper()
+	return startFirefoxProgram(t, "firefox-115", netns, t.TempDir())
+}
+
+func startFirefoxProgram(t testing.TB, program, netns, profile string) *firefox {
+	t.Helper()
 	testset.Long(t, "a browser")
-	path, err := exec.LookPath("firefox-esr")
+	path, err := exec.LookPath(program)
 	if err != nil {
-		t.Skip("needs firefox-esr: apt-get install firefox-esr")
+		t.Skipf("needs %s, which .ci/install installs", program)
 	}
 	if err := os.WriteFile(filepath.Join(profile, "user.js"), []byte(firefoxSettings), 0o600); err != nil {
 		t.Fatal(err)
@@ -102,7 +115,7 @@ func startFirefox(t testing.TB, netns, profile string) *firefox {
 		f.process.Cmd.Wait()
 	})
 	f.Must("session.new", Event{"capabilities": Event{"alwaysMatch": Event{"acceptInsecureCerts": true, "unhandledPromptBehavior": Event{"beforeUnload": "accept"}}}}, nil)
-	f.Must("session.subscribe", Event{"events": []string{"log.entryAdded", "browsingContext.downloadEnd"}}, nil)
+	f.Must("session.subscribe", Event{"events": []string{"log.entryAdded"}}, nil)
 	var tree struct{ Contexts []struct{ Context string } }
 	f.Must("browsingContext.getTree", Event{}, &tree)
 	f.tab = tree.Contexts[0].Context

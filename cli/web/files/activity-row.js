@@ -69,7 +69,7 @@ export function makeRow(row, remove) {
     fold.toggle.replaceChildren(row.items ? makeIcon(row, row.items[0]) : makeRowIcon('message'))
     text.replaceChildren(
       h('div', {}, h('h3', { class: 'title', tabindex: -1 }, row.items ? makeName(nameRow(row)) : name), ' ', h('span', { class: 'meta' }, describeAmount(row))),
-      h('div', {}, h('p', { class: 'result ' + chooseLook(row) }, describeResult(row)), ' ', h('span', { class: 'meta hour' }, formatHour(row.time))))
+      h('div', { class: 'outcome' }, h('p', { class: 'result ' + chooseLook(row) }, describeResult(row)), ' ', h('span', { class: 'meta hour' }, formatHour(row.time))))
     setChildren(acts, main, menu)
     setChildren(fold.body, message && messageBox(message), row.items && copier && h('p', { class: 'row' }, copier), ...makeGaps(row.gaps), ...describeFiles(row),
       makeNote(joinFacts(dayAndClock(row.time), describeAddress(row))), onward?.element)

@@ -162,7 +162,7 @@ export function draw() {
 /** @returns {{element: HTMLElement, update: (day: [string, Row[]]) => void}} */
 function makeDay() {
   const heading = h('h2', { class: 'day' })
-  const list = h('ul', { class: 'list' })
+  const list = h('ul', { class: 'list ended' })
   return {
     element: h('div', {}, heading, list),
     update([, ofDay]) {

@@ -1,5 +1,6 @@
 // Merges the downloads of one action, such as "Download all". The API has a record for each of them, and the page shows one row.
 
+import { groupBy } from './groupby.js'
 import { countSaved, subjectOf } from './now.js'
 
 /** @import { Row } from './activity-files.js' */
@@ -20,7 +21,7 @@ export const makeBatch = count => ({ id: crypto.getRandomValues(new Uint32Array(
  * @type {<T extends {batch?: Batch}>(records: T[], merge: (members: T[]) => any) => T[]}
  */
 function mergeBatches(records, merge) {
-  const groups = Map.groupBy(records, record => record.batch?.id ?? record)
+  const groups = groupBy(records, record => record.batch?.id ?? record)
   return [...groups.values()].map(members => members[0].batch ? merge(members) : members[0])
 }
 
@@ -31,7 +32,7 @@ export const mergeRows = rows => mergeBatches(rows, members => {
   const received = members.length - unfinished.length
   const { outcome, reason, cause } = unfinished[0] ?? { outcome: received < batch.count ? 'stopped' : 'done' }
 
-  const sources = Map.groupBy(members.filter(row => row.peer || row.mirror), row => row.peer || row.mirror)
+  const sources = groupBy(members.filter(row => row.peer || row.mirror), row => row.peer || row.mirror)
   const [source] = [...sources.values()][0] ?? members
   const others = Math.max(sources.size - 1, ...members.map(row => row.others ?? 0))
 
@@ -52,7 +53,7 @@ export const mergeRows = rows => mergeBatches(rows, members => {
  */
 export const mergeDownloads = (downloads, isStarting) => mergeBatches(downloads, members => {
   const { batch } = members[0]
-  const states = Object.groupBy(members, one => one.state)
+  const states = Object.fromEntries(groupBy(members, one => one.state))
   const state = ['running', 'paused', 'failed', 'done'].find(state => states[state])
   const received = Math.max(states.done?.length ?? 0, countSaved(subjectOf({ batch }))) // the peer lists only some complete downloads
 

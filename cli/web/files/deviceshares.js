@@ -3,6 +3,7 @@
 import { one } from './api.js'
 import { $ } from './dom.js'
 import { follower, publisherOf } from './followed.js'
+import { groupBy } from './groupby.js'
 import { elsewhere, opensInTab } from './here.js'
 import { t } from './lang.js'
 import { addressOf, describePicks, loadTree, showView, sourcesAt } from './pictures.js'
@@ -39,7 +40,7 @@ export function showShares({ peer, neighbor }, name) {
     address: entry => isOpenedByBrowser(entry) ? locate(entry) : undefined,
     actions: folder => canFollow(folder) ? [follower(folder.name, () => folder.publisher)] : [],
     async download(entries) {
-      const requests = [...Map.groupBy(entries, shareOf)]
+      const requests = [...groupBy(entries, shareOf)]
         .map(([share, picks]) => ({ what: share.id, name: share.name, peers: addrs, ...describePicks(picks, picks.includes(share)) }))
       await getAll(requests)
       $('dialog').close()

@@ -2,6 +2,7 @@
 // HTML.
 
 import { t } from './lang.js'
+import { drawInTime } from './ticking.js'
 import { said } from './words.js'
 
 // $ returns the element with this ID. Its type allows any further property, such as the fields of a form.
@@ -76,7 +77,7 @@ export function keyed(list, items, key, make, none) {
     const k = key(item)
     let row = rows.get(k)
     if (!row) rows.set(k, row = make(item))
-    row.update?.(item)
+    drawInTime(row.element, () => row.update?.(item))
     if (row.element === before) before = before.nextElementSibling
     else list.insertBefore(row.element, before)
   }
@@ -169,6 +170,12 @@ export function button(text, label, work) {
 /** @type {(name: string, work: () => any) => HTMLElement} remover returns the button × of a row or a notice. */
 export const remover = (name, work) => Object.assign(button('×', t.onThing(t.remove, name), work), { className: 'plain remover', title: t.remove })
 
+/** @type {(cross: HTMLElement, isShown: boolean) => void} showRemover also lets the row make room for its ×. */
+export function showRemover(cross, isShown) {
+  cross.hidden = !isShown
+  cross.parentElement.classList.toggle('removable', isShown)
+}
+
 // copier returns a button that copies text. Browsers provide navigator.clipboard only to
 // pages on this machine; pages that other machines load over plain HTTP use execCommand.
 export function copier(text, copied, label = t.copy, said = label) {
@@ -190,6 +197,7 @@ export function copier(text, copied, label = t.copy, said = label) {
 /** @type {(value?: undefined) => void} */
 let dialogEnded = () => {}
 $('dialog').addEventListener('close', () => { if (!$('dialog').open) dialogEnded() }) // otherwise it is a late event of an earlier dialog
+$('dialog').addEventListener('close', () => document.body.classList.toggle('asking', $('dialog').open))
 
 /**
  * addStepForBack lets Back close the dialog and stay on the page. The step remains if the dialog is closed otherwise,
@@ -216,8 +224,10 @@ export function openDialog(title, ...children) {
   $('told').textContent = ''
   dialog.replaceChildren(h('h2', { id: 'dialog-h', tabindex: -1, autofocus: true }, h('bdi', {}, title)),
     h('p', { id: 'dialog-alarm', class: 'bad', role: 'alert' }), ...children.flat(2).filter(Boolean))
+  dialog.classList.toggle('wide', !!dialog.querySelector(':scope > .fv'))
   if (dialog.open) $('dialog-h').focus()
   else dialog.showModal()
+  document.body.classList.add('asking')
   addStepForBack()
   return new Promise(resolve => { dialogEnded = resolve })
 }

@@ -3,6 +3,7 @@
 
 import { remove, upload } from './api.js'
 import { $, act, alarm, button, h, remover, setText, tell } from './dom.js'
+import { groupBy } from './groupby.js'
 import { elsewhere } from './here.js'
 import { t } from './lang.js'
 import { takePastedFiles } from './paste.js'
@@ -82,7 +83,7 @@ export async function things(list, dropped) {
   const files = await dropped(() => row.say(t.filesFound(++count)))
   row.end()
   if (!files.length) tell(t.noFileInIt)
-  const folders = Map.groupBy(files.filter(f => f.path.includes('/')), f => f.path.split('/')[0])
+  const folders = groupBy(files.filter(f => f.path.includes('/')), f => f.path.split('/')[0])
   return [...files.filter(f => !f.path.includes('/')).map(f => ({ name: f.path, files: [f] })),
     ...[...folders].map(([name, files]) => ({ name, files, folder: true }))]
     .map(thing => ({ ...thing, size: sum(thing.files, f => f.file.size) }))

@@ -23,6 +23,7 @@ export function makeFold(name, parts, toggled) {
   const body = h('div', { class: 'body', hidden: true })
   const setOpen = isOpen => {
     body.hidden = !isOpen
+    head.classList.toggle('open', isOpen)
     toggle.setAttribute('aria-expanded', String(isOpen))
   }
   head.addEventListener('click', ({ target }) => {

@@ -61,7 +61,8 @@ export async function showViewer(parent, pictures, first, { words, thumbnail, pi
     if (typeOf(entry.name) === 'video') {
       const video = await loadVideo(() => picture?.(entry, signal), signal)
       if (signal.aborted) return
-      if (video) stage.replaceChildren(Object.assign(video, { ariaLabel: name }))
+      video?.setAttribute('aria-label', name)
+      if (video) stage.replaceChildren(video)
       else note.textContent = words.cantShow
       return
     }

@@ -207,7 +207,7 @@ class FolderView {
       'aria-label': words.selectThing(name), onclick: event => this.toggle(index, event.shiftKey) })
     if (tick) this.drawTick(tick, entry)
     const note = entry.note && make('p', { className: 'note', dir: 'auto' }, visible(entry.note))
-    const row = make('li', {}, tick && make('label', {}, tick), opener, note)
+    const row = make('li', note ? { className: 'noted' } : {}, tick && make('label', {}, tick), opener, note)
     row.addEventListener('focusin', () => this.setCurrent(index))
     return { row, tick, opener }
   }

@@ -6,7 +6,7 @@ import * as attention from './attention.js'
 import { one, post } from './api.js'
 import { browseElsewhere } from './browse.js'
 import { devices } from './devices.js'
-import { $, alarm, button, h, keyed, remover, setText } from './dom.js'
+import { $, alarm, button, h, keyed, remover, setText, showRemover } from './dom.js'
 import { makeRowIcon } from './fold.js'
 import { fileIcon, isPicture, isViewable } from './folderview-icon.js'
 import { here } from './here.js'
@@ -147,7 +147,7 @@ function makeNotice(o) {
       thumbnails.hidden = !icon.hidden
       accept.hidden = decline.hidden = !asks
       menu.hidden = !asks || invites
-      cross.hidden = asks
+      showRemover(cross, !asks)
       if (!invites) accept.setAttribute('aria-label', t.acceptThing(title(o, t.aMessage), who(o.from)))
       decline.setAttribute('aria-label', t.declineThing(title(o, t.aMessage), who(o.from)))
     },

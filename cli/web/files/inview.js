@@ -20,15 +20,17 @@ export function start() {
   }
   const sizes = new ResizeObserver(() => {
     $('begin').style.setProperty('--height', $('begin').offsetHeight + 'px')
+    $('send').classList.toggle('unused', !$('send').querySelector('#now li, #activity li, #find:not([hidden])'))
     drawShortcuts()
   })
-  for (const part of ['inbox', 'now', 'find', 'begin']) sizes.observe($(part))
+  for (const part of ['inbox', 'now', 'find', 'begin', 'activity']) sizes.observe($(part))
   for (const type of ['scroll', 'resize']) addEventListener(type, drawShortcuts)
 }
 
 /** @returns {void} */
 function drawShortcuts() {
   for (const { button, findControl } of shortcuts) button.hidden = isInView(findControl())
+  $('shortcuts').classList.toggle('needed', shortcuts.some(({ button }) => !button.hidden))
 }
 
 /** @type {(control: HTMLElement) => boolean} The waiting offers cover the top of the page, and the shortcuts its bottom. */

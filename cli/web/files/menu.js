@@ -1,4 +1,4 @@
-// The menu with the further actions of a row. The browser closes it on Escape, and on a click elsewhere.
+// The menu with the further actions of a row. It closes on Escape, and on a click elsewhere.
 
 import { h } from './dom.js'
 import { t } from './lang.js'
@@ -6,9 +6,29 @@ import { t } from './lang.js'
 const gap = 4 // pixels
 const heightMax = 220 // pixels
 
-let placeOpenMenu = () => {}
-addEventListener('scroll', () => placeOpenMenu(), { capture: true, passive: true })
-addEventListener('resize', () => placeOpenMenu())
+/** @type {{menu: HTMLElement, opener: HTMLElement} | undefined} */
+let opened
+
+const placeOpenMenu = () => opened && place(opened.menu, opened.opener)
+addEventListener('scroll', placeOpenMenu, { capture: true, passive: true })
+addEventListener('resize', placeOpenMenu)
+
+addEventListener('pointerdown', ({ target }) => {
+  if (!opened?.menu.parentElement.contains(/** @type {Node} */ (target))) closeMenu()
+})
+
+addEventListener('keydown', ({ key }) => {
+  if (key !== 'Escape') return
+  if (opened?.menu.contains(document.activeElement)) opened.opener.focus({ preventScroll: true })
+  closeMenu()
+})
+
+function closeMenu() {
+  if (!opened) return
+  opened.menu.hidden = true
+  opened.opener.setAttribute('aria-expanded', 'false')
+  opened = undefined
+}
 
 /**
  * @param {string} name of the row
@@ -16,18 +36,22 @@ addEventListener('resize', () => placeOpenMenu())
  * @returns {HTMLElement}
  */
 export function makeMenu(name, listActions) {
-  const opener = h('button', { type: 'button', class: 'plain dots', title: t.moreActions, 'aria-label': t.onThing(t.moreActions, name) }, '⋯')
-  const menu = h('div', { class: 'menu', popover: 'auto', role: 'group', 'aria-label': t.moreActions })
-  opener.popoverTargetElement = menu
-  menu.addEventListener('beforetoggle', ({ newState }) => {
-    if (newState !== 'open') return
+  const opener = h('button', { type: 'button', class: 'plain dots', title: t.moreActions, 'aria-label': t.onThing(t.moreActions, name), 'aria-expanded': 'false' }, '⋯')
+  const menu = h('div', { class: 'menu', hidden: true, role: 'group', 'aria-label': t.moreActions })
+  opener.addEventListener('click', () => {
+    const wasOpen = !menu.hidden
+    closeMenu()
+    if (wasOpen) return
+
     menu.replaceChildren(...listActions().filter(Boolean))
-    placeOpenMenu = () => place(menu, opener)
+    menu.hidden = false
+    opener.setAttribute('aria-expanded', 'true')
+    opened = { menu, opener }
     placeOpenMenu()
   })
   menu.addEventListener('click', () => { // before the action, so that its dialog gives the focus back to the row
     opener.focus({ preventScroll: true })
-    menu.hidePopover()
+    closeMenu()
   }, { capture: true })
   return h('div', {}, opener, menu)
 }

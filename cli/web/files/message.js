@@ -6,10 +6,17 @@ import { visibleText } from './text.js'
 
 // An address ends before the punctuation of its sentence. It includes only brackets that it has opened. Chinese and Japanese
 // have no space after their punctuation, so that ends an address wherever it stands, like quotes and an ellipsis.
-const webAddress = /(\bhttps?:\/\/(?:[^\s<>"\\()“”„«»‹›…、。，；：！？（）「」『』【】《》]|\([^\s<>"\\()]*\))+(?<![.,;:!?'‘’*\]]))/i
+const addressPart = /[^\s<>"\\()“”„«»‹›…、。，；：！？（）「」『』【】《》]|\([^\s<>"\\()]*\)/.source
+const webAddress = new RegExp(String.raw`(\bhttps?://(?:${addressPart})*(?![.,;:!?'‘’*\]])(?:${addressPart}))`, 'i')
 
 /** @type {(address: string) => boolean} An address with a user name stays text, because that name can pose as the host. */
-const canLink = address => URL.canParse(address) && !/^[^/]*\/+[^/]*@/.test(address)
+function canLink(address) {
+  try {
+    return Boolean(new URL(address)) && !/^[^/]*\/+[^/]*@/.test(address)
+  } catch {
+    return false
+  }
+}
 
 /** @type {(address: string) => HTMLElement | string} */
 const makeLink = address => canLink(address) ? h('a', { href: address, target: '_blank', rel: 'noopener noreferrer' }, address) : address

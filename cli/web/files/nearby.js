@@ -5,6 +5,7 @@ import { devices } from './devices.js'
 import { showShares } from './deviceshares.js'
 import { $, button, h, keyed, setText } from './dom.js'
 import { makeName } from './folderview-icon.js'
+import { groupBy } from './groupby.js'
 import { t } from './lang.js'
 import * as library from './library.js'
 import { showFolder } from './pictures.js'
@@ -33,7 +34,7 @@ function showAll() {
 export function draw() {
   if (!isShown('send')) return
   const all = devices().flatMap(listShares).filter(share => !library.has(share.id)).sort((a, b) => a.rank - b.rank)
-  const distinct = [...Map.groupBy(all, share => share.id).values()].map(copies => copies[0])
+  const distinct = [...groupBy(all, share => share.id).values()].map(copies => copies[0])
   keyed($('nearby-list'), distinct.slice(0, shownMax), share => [share.peer, share.id, share.name].join(' '), makeRow)
   $('nearby').hidden = !distinct.length
 }

@@ -1,7 +1,7 @@
 // Offers that were sent from this device, and their state.
 
 import { post, remove } from './api.js'
-import { $, button, copier, h, pages, remover, setText, tell } from './dom.js'
+import { $, button, copier, h, pages, remover, setText, showRemover, tell } from './dom.js'
 import { makeCodeFold, makeFold, makeRowIcon } from './fold.js'
 import { codeReach } from './internet.js'
 import { t } from './lang.js'
@@ -148,7 +148,7 @@ function makeRow(o) {
       setText(terms, details.join('\n'))
       state.className = o.state === 'locked' || o.problem || hasGaps(o) || describeUnknownEnds(o) ? 'warn' : o.state === 'delivered' ? 'good' : ''
       cancel.hidden = !lasts
-      cross.hidden = lasts
+      showRemover(cross, !lasts)
       lifter.update(o)
       element.className = o.state === 'delivered' ? 'done' : lasts ? 'running' : 'failed'
       bar.hidden = numbers.hidden = !open || !taking.length

@@ -59,6 +59,7 @@ function showAddress(moved) {
   markCurrent($('bar'), place)
   markCurrent($('tabs'), view)
   for (const section of document.querySelectorAll('main > section')) section.toggleAttribute('hidden', section.id !== place)
+  $('main').classList.toggle('first-page', place === 'send')
   for (const tab of tabs) $(tab).hidden = tab !== view
   if (address === 'status') $('technical').open = true
   if (moved) {

@@ -17,7 +17,8 @@ export function makeQRButton(name, link, explanation) {
     last = { opener, image: picture(link, t.phoneQR) }
     show(name, last.image, h('p', {}, explanation), field(link, t.browserLink))
   })
-  return Object.assign(opener, { className: 'qr-button', title: t.enlargeQR, ariaHasPopup: 'dialog' })
+  opener.setAttribute('aria-haspopup', 'dialog')
+  return Object.assign(opener, { className: 'qr-button', title: t.enlargeQR })
 }
 
 /** @type {() => void} closeEndedQR closes the dialog if its link has left the page, because it then works no more. */

@@ -7,6 +7,7 @@ import { browse } from './browse.js'
 import { areNeighborsKnown, devices } from './devices.js'
 import { $, act, alarm, button, h, keyed, pages, setText, tell } from './dom.js'
 import { chooser, copyIn, identify, missing, readAgain, things, title, working } from './files.js'
+import { groupBy } from './groupby.js'
 import { lastName } from './here.js'
 import { t } from './lang.js'
 import { makeRoom } from './now.js'
@@ -145,7 +146,7 @@ const hasDraft = () => listUnsent().length > 0 || $('send-text').value.trim() !=
 
 function put(more) {
   const known = new Set(listUnsent().map(identify))
-  const { repeated = [], fresh = [] } = Object.groupBy(more, thing => known.has(identify(thing)) ? 'repeated' : 'fresh')
+  const { repeated = [], fresh = [] } = Object.fromEntries(groupBy(more, thing => known.has(identify(thing)) ? 'repeated' : 'fresh'))
   if (repeated.length) tell(t.alreadyChosen(title(repeated)))
   chosen.push(...fresh)
   draw()
@@ -191,6 +192,7 @@ export function drawDevices() {
   if ($('send').hidden) return
   const all = devices()
   pages($('devices'), all, device => device.peer, makeDevice, '', drawDevices, 6)
+  $('receivers').classList.toggle('many', all.length > 2)
   $('no-devices').hidden = !areNeighborsKnown() || all.some(device => device.neighbor)
 }
 

@@ -12,7 +12,7 @@ import { said } from './words.js'
 const mebibyte = 2 ** 20
 const rates = ['max_up', 'max_down']
 // A rate is a number of MiB/s, unless it has a unit. The groups are the number, the unit's prefix, its i, and the rest of a unit of bits.
-const rateForm = String.raw`\s*(\d+[.,]?\d*|[.,]\d+)\s*(?:([kKmMgG])(i?)(?:[Bo](?:\/s|ps)?|([bB]its?(?:\/s)?|bps|(?<![mg])b\/s))\s*)?`
+const rateForm = String.raw`\s*(\d+[.,]?\d*|[.,]\d+)\s*(?:(?![mg]b\/s)([kKmMgG])(i?)(?:[Bo](?:\/s|ps)?|([bB]its?(?:\/s)?|bps|b\/s))\s*)?`
 const switches = ['autostart', 'menus', 'notifications', 'activity', 'ipfs']
 const field = name => $('set-' + name)
 

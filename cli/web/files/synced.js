@@ -135,7 +135,7 @@ function makeRow({ dir: path, name: given }) {
   const toggle = plain(button(t.details, t.onThing(t.details, name), () => showDetails(details.hidden)))
   const showDetails = (/** @type {boolean} */ isOpen) => {
     details.hidden = !isOpen
-    toggle.ariaExpanded = String(isOpen)
+    toggle.setAttribute('aria-expanded', String(isOpen))
   }
   showDetails(false)
   let neededDetails = false

@@ -50,7 +50,7 @@ export function offerToJoin(code) {
 /** @param {boolean} isOpen */
 function showForm(isOpen) {
   $('join-card').hidden = !isOpen
-  $('join-open').ariaExpanded = String(isOpen)
+  $('join-open').setAttribute('aria-expanded', String(isOpen))
 }
 
 async function choosePlace() {

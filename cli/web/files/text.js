@@ -1,6 +1,7 @@
 // Formats sizes, times and names of peers.
 
 import { lang, locale, t } from './lang.js'
+import { readClock } from './ticking.js'
 import { among, visible, visibleText } from './visible.js'
 
 export { among, visible, visibleText }
@@ -25,11 +26,11 @@ export function span(seconds) {
 }
 
 export function ago(time) {
-  const seconds = (Date.now() - new Date(time).getTime()) / 1000
+  const seconds = (readClock() - new Date(time).getTime()) / 1000
   return seconds < 10 ? t.justNow : t.ago(span(seconds))
 }
 
-export const until = time => t.left(span(Math.max(0, (new Date(time).getTime() - Date.now()) / 1000)))
+export const until = time => t.left(span(Math.max(0, (new Date(time).getTime() - readClock()) / 1000)))
 
 // clock formats a time, with the day unless it is today.
 export function clock(time) {

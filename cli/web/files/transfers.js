@@ -4,10 +4,11 @@ import { removeFailure } from './activity.js'
 import { all, post } from './api.js'
 import { makeBatch, mergeDownloads } from './batches.js'
 import { browseElsewhere } from './browse.js'
-import { $, alarm, ask, button, h, keyed, pages, remover, setText, tell } from './dom.js'
+import { $, alarm, ask, button, h, keyed, pages, remover, setText, showRemover, tell } from './dom.js'
 import { makeFold } from './fold.js'
 import { fileIcon, makeName } from './folderview-icon.js'
 import { describeGaps } from './gaps.js'
+import { groupBy } from './groupby.js'
 import { here, lastName, opener, revealer, setTarget } from './here.js'
 import { t } from './lang.js'
 import * as library from './library.js'
@@ -276,7 +277,7 @@ function makeBatchRow(one) {
   }
 
   function drawMembers() {
-    const { failed = [], running = [], paused = [] } = Object.groupBy(one.members, member => member.state)
+    const { failed = [], running = [], paused = [] } = Object.fromEntries(groupBy(one.members, member => member.state))
     pages(members, [...failed, ...running, ...paused], member => member.id, makeDown, '', drawMembers, membersMax)
   }
 
@@ -299,7 +300,7 @@ function makeBatchRow(one) {
 
       setText(pause, one.state === 'paused' ? t.resume : t.pause)
       pause.hidden = cancel.hidden = !isLive(one)
-      cross.hidden = isLive(one)
+      showRemover(cross, !isLive(one))
       for (const way of again) way.element.hidden = isLive(one) || !one.members.some(way.fits)
       for (const button of buttons) button.setAttribute('aria-label', t.onThing(button.textContent, title(one)))
       cross.setAttribute('aria-label', t.onThing(t.remove, title(one)))
@@ -393,7 +394,7 @@ function makeDown(one) {
         label(element, element.textContent)
       }
       cancel.hidden = !live
-      cross.hidden = live
+      showRemover(cross, !live)
       label(cancel, t.cancel)
       label(cross, t.remove)
       choices.hidden = !several

@@ -91,6 +91,7 @@ function offerUnencrypted (token) {
   document.querySelector('main').after(h('aside', {}, leave))
 }
 
+document.getElementById('too-old').remove()
 document.documentElement.lang = lang
 if (location.protocol === 'http:' && !isSecureContext) document.body.append(h('footer', {}, t.plainHTTP))
 addEventListener('hashchange', () => location.reload())
