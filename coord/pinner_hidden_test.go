@@ -15,6 +15,7 @@ func TestProgramPinsHiddenFilesAndKeepsThemPrivate(t *testing.T) {
 	t.Parallel()
 	nas, ann := startOffice(t)
 	ann.must(os.WriteFile(filepath.Join(ann.docs, ".env"), []byte("key"), 0o600))
+	ann.must(os.Mkdir(filepath.Join(ann.docs, ".p2pshare-old"), 0o700)) // the program's own, which no warning names
 
 	pinned, err := ann.pinLetter("draft", false)
 	if err != nil || len(pinned.Omitted) > 0 {

@@ -181,6 +181,11 @@ func (l *live) shares(t *testing.T) {
 	}
 	l.ask(l.client.HTTP, "GET", pathQR+"?text="+url.QueryEscape(linked.Link), 200, "")
 	l.ask(l.client.HTTP, "GET", pathQR, 400, "")
+	l.ask(l.client.HTTP, "POST", pathAudience, 200, string(must(json.Marshal(AudienceRequest{Path: album}))(t)))
+	l.ask(l.client.HTTP, "POST", pathLastAudience, 200, `{"choice":"people"}`)
+	l.ask(l.client.HTTP, "GET", pathLastAudience, 200, "")
+	l.ask(l.client.HTTP, "POST", folder.PathAlike, 200, `{"things":[{"name":"a.txt","size":1}]}`)
+	l.ask(l.client.HTTP, "POST", folder.PathCompare, 200, `{"name":"a.txt","files":[{"size":1}]}a`, "Content-Type", api.ContentTypeBytes)
 	l.ask(l.client.HTTP, "POST", folder.PathUploads+"?name=dropped.txt", 200, "dropped", "Content-Type", api.ContentTypeBytes)
 	l.ask(l.client.HTTP, "POST", folder.PathUploads+"?path=trip/a.txt&batch=7", 200, "dropped", "Content-Type", api.ContentTypeBytes)
 	l.ask(l.client.HTTP, "DELETE", folder.PathUploads, 200, `{"batch":"7"}`)
@@ -511,7 +516,7 @@ func (l *live) refused(t *testing.T) {
 				continue
 			}
 			kind := "application/json"
-			if path == folder.PathUploads && method == http.MethodPost {
+			if (path == folder.PathUploads || path == folder.PathCompare) && method == http.MethodPost {
 				kind = api.ContentTypeBytes
 			}
 			l.ask(l.client.HTTP, method, path, 400, `{"nonsense":1}`, "Content-Type", kind)

@@ -85,6 +85,11 @@ var describedOperations = map[string]describedOperation{
 		answer: listAnswer{"EntryList"}, lines: []any{Listed{}}},
 	"POST " + pathAround: {id: "listSharedDirs", tag: "shares", about: "List the directories at and above some paths that are or were shared, with what they leave out.",
 		body: SharedDirsRequest{}, answer: listAnswer{"SharedDirList"}, lines: []any{SharedDir{}}},
+	"POST " + pathAudience: {id: "changeAudience", tag: "shares", about: "Change who may download a share; no file is read, and its other options stay.",
+		body: AudienceRequest{}, answer: AudienceChanged{}, lines: []any{api.Warning{}, AudienceChanged{}}},
+	"GET " + pathLastAudience: {id: "getLastAudience", tag: "shares", about: "Return the audience that the web interface proposes for new shares.", answer: LastAudience{}},
+	"POST " + pathLastAudience: {id: "setLastAudience", tag: "shares", about: "Remember the audience that the user has chosen for new shares.",
+		body: LastAudienceRequest{}, answer: LastAudience{}, lines: []any{LastAudience{}}},
 	"GET " + pathReach: {id: "getReachQuestions", tag: "shares", about: "Return the questions whether shares may go farther than their user was told.",
 		params: []object{query("to", "string", "here or anywhere: return this question, also if it is not open"),
 			query("declined", "boolean", "true: with to, include the shares for which the user has declined it")}, answer: ReachQuestions{}},
@@ -105,6 +110,11 @@ var describedOperations = map[string]describedOperation{
 			query("batch", "string", "the same text for all files of a directory; such files are synced to the disk together, when they are shared or sent"),
 			query("for_send", "boolean", "true: the directory is a copy for an offer, and is removed after the offer unless it is shared otherwise")},
 		body: []byte(nil), answer: folder.Uploaded{}, lines: []any{folder.Uploaded{}}},
+	"POST " + folder.PathAlike: {id: "listAlike", tag: "shares", about: "Tell which files and directories have the name and the size of a share, before they are uploaded.",
+		body: folder.AlikeRequest{}, answer: folder.Alike{}, lines: []any{folder.Alike{}}},
+	"POST " + folder.PathCompare: {id: "compareUpload", tag: "shares", about: "Tell whether a file or directory is shared already. " +
+		`The body is {"name":…,"files":[{"path":…,"size":…}]}, directly followed by the bytes of these files. A single file has an empty path.`,
+		body: []byte(nil), answer: folder.Compared{}, lines: []any{folder.Compared{}}},
 	"DELETE " + folder.PathUploads: {id: "dropUploads", tag: "shares", about: "Remove what has come of a directory whose upload was given up.",
 		params: []object{needed(query("batch", "string", "as in the uploads"))}, body: folder.DropRequest{}, answer: folder.Uploaded{}, lines: []any{folder.Uploaded{}}},
 

@@ -35,6 +35,8 @@ type AddRequest struct {
 	// URL of the web page that opens the share in any browser; empty: the one in the settings of this peer, if there
 	// is one
 	WebPage string `json:"web_page,omitempty"`
+	// true: name, hidden, exclude, scope, mirrors, note and watch are those that the share in "continues" has now
+	SameOptions bool `json:"same_options,omitempty"`
 
 	AddTerms
 }
@@ -180,6 +182,8 @@ type Listed struct {
 	HeldBack bool `json:"held_back,omitempty"`
 	// true: this is a download, which other peers get only by its ID or its exact name
 	Download bool `json:"download,omitempty"`
+	// true: the user has added this share, and so chooses its audience; left out: it is a download, or has an owner
+	Own bool `json:"own,omitempty"`
 	// for a followed directory: number of files that are missing here, or have not arrived; size then counts only what is here
 	Lacking int64 `json:"lacking,omitempty"`
 	// for a share: served; nearby (only on the local network, as its user was told); resting (it is for another local
@@ -220,9 +224,33 @@ func (s *Server) addShare(r *http.Request, req AddRequest, out *api.Stream) (api
 	if err := cmp.Or(err, api.CheckPage(req.WebPage)); err != nil {
 		return nil, err
 	}
+	if req.SameOptions {
+		req, err = s.takeOptionsOfContinued(req)
+		if err != nil {
+			return nil, err
+		}
+	}
 
 	out.Begin(api.ContentTypeLines)
 	return s.sharePath(r.Context(), req, terms, out)
+}
+
+// takeOptionsOfContinued returns req with the present options of the share that it continues.
+func (s *Server) takeOptionsOfContinued(req AddRequest) (AddRequest, error) {
+	old, err := share.RecordsOf(s.cfg.Library).Find(report.Owner{}, req.Continues)
+	if err != nil {
+		return req, err
+	}
+
+	how, _ := s.cfg.Library.AddOptionsOf(old.Path) // downloaded directories have none
+	req.Name = string(old.Name)
+	req.Scope = old.Scope
+	req.Mirrors = old.Mirrors
+	req.Note = old.Note
+	req.Watch = old.Watched
+	req.Hidden = how.Hidden
+	req.Exclude = how.Exclude
+	return req, nil
 }
 
 // After adding a directory with at least manyFiles files, the server immediately returns unused memory to the system. Go would
@@ -377,7 +405,7 @@ func (s *Server) listShares(r *http.Request, out *api.Stream) error {
 		err = out.SendLine(&Listed{Name: string(sh.Name), ID: sh.ID, Kind: sh.Kind, Size: size, Lacking: lacking,
 			Path: sh.Path, State: string(sh.State), Files: sh.Files, Added: sh.Added, Mirrors: sh.Mirrors, Note: sh.Note, Unfinished: sh.Unfinished,
 			Owner: string(sh.Owner.Kind), Watch: s.describeWatchState(sh), Scope: sh.Scope, Kept: s.cfg.Library.Kept(sh.Scope), HeldBack: sh.HeldBack != "",
-			Download: sh.Download, Standing: s.cfg.Library.StandingOf(sh), Until: sh.Term.Until, Hidden: how.Hidden, Exclude: how.Exclude, Problems: api.ProblemsOf(sh)})
+			Own: !sh.Download && s.cfg.Library.IsPublisherOf(sh), Download: sh.Download, Standing: s.cfg.Library.StandingOf(sh), Until: sh.Term.Until, Hidden: how.Hidden, Exclude: how.Exclude, Problems: api.ProblemsOf(sh)})
 		out.AbortIfCutOff()
 		if err != nil {
 			return err

@@ -76,7 +76,7 @@ func TestPageAsksBeforeItTakesAName(t *testing.T) {
 	old := filepath.Join(here.Dir, "tax.pdf")
 	dropped := filepath.Join(t.TempDir(), "tax.pdf")
 	lab.WriteRandom(t, old, 1000, "old")
-	lab.WriteRandom(t, dropped, 2000, "new")
+	lab.WriteRandom(t, dropped, 1000, "new") // the name and the size do not make it shared already
 	here.Must(t, "add", old)
 	openWeb(t, b, here)
 	b.Await("the share", `document.querySelector('#shares-list h3')?.checkVisibility()`)
@@ -87,4 +87,52 @@ func TestPageAsksBeforeItTakesAName(t *testing.T) {
 	}
 	b.Run(`document.querySelector('dialog[open] button.main').click()`)
 	b.Await("its link", `/^p2pshare:/.test(document.querySelector('#just-shared input')?.value)`)
+
+	useDialogsOfShare(b, here)
+	checkLastAudience(b)
+	b.CheckNoProblems()
+}
+
+// useDialogsOfShare saves the dialogs of a file that a shared folder also has, without a change and with one. Then it stops the share.
+func useDialogsOfShare(b *lab.Chromium, here *lab.Peer) {
+	b.T.Helper()
+	menu := filepath.Join(here.Dir, "paperwork", "menu.txt")
+	lab.WriteRandom(b.T, menu, 100, "menu")
+	here.Must(b.T, "add", filepath.Dir(menu))
+	here.Must(b.T, "add", menu)
+	press := func(selector string) {
+		b.Await(selector, `document.querySelector('`+selector+`')?.checkVisibility()`)
+		b.Run(`document.querySelector('` + selector + `').click()`)
+	}
+	b.Run(`{ const send = fetch; window.posts = 0; window.fetch = (url, how) => { posts += how?.method === 'POST'; return send(url, how) } }`)
+
+	press(`[aria-label^="Who can see it"][aria-label$="menu.txt"]`)
+	press(`dialog[open] button[value=yes]`)
+	b.Await("no request", `!document.querySelector('dialog[open]') && posts === 0`)
+
+	press(`[aria-label="Link to menu.txt"]`)
+	form := `document.querySelector('dialog[open] #serve')`
+	b.Await("the refusal of an unasked link", `/not connected to a local network/.test(document.querySelector('dialog[open]')?.textContent)`)
+	b.Run(`{ const f = ` + form + `; f.address.value = '127.0.0.1'; f.expire.value = 86400; f.requestSubmit() }`)
+	b.Await("the terms of the open link", form+`.expire.value === '' && `+form+`.address.value === '127.0.0.1' && posts === 2`)
+	b.Run(form + `.requestSubmit()`)
+	b.Run(`{ const f = ` + form + `; f.receive.checked = true; f.requestSubmit() }`)
+	b.Await("one new link with the same end", form+`.receive.defaultChecked && posts === 3 && /^(2\d\sh|1\sd)/.test(`+form+`.expire.selectedOptions[0].text)`)
+	b.Run(`document.getElementById('dialog').close()`)
+
+	press(`[aria-label="Stop sharing menu.txt"]`)
+	b.Await("a word on seeders", `/Devices that pass on their download/.test(document.querySelector('dialog[open]')?.textContent)`)
+	press(`dialog[open] button[value=yes]`)
+	b.Await("the folder", `/paperwork$/.test(document.querySelector('dialog[open] li')?.textContent)`)
+	b.Run(`document.getElementById('dialog').close()`)
+}
+
+// checkLastAudience checks that the peer takes over the choice that release 0.7.0 has kept in the browser.
+func checkLastAudience(b *lab.Chromium) {
+	b.T.Helper()
+	b.Run(`localStorage.setItem('choice-scope', '"lan_only"')`)
+	for range 2 {
+		b.Reload()
+		b.Await("the choice", `document.querySelector('#audience select')?.value === 'lan_only' && localStorage.getItem('choice-scope') === null`)
+	}
 }

@@ -109,7 +109,7 @@ func (g *guard) checkRequest(r *http.Request, inSession bool) *refusal {
 }
 
 func isUpload(r *http.Request) bool {
-	return r.Method == http.MethodPost && r.URL.Path == folder.PathUploads
+	return r.Method == http.MethodPost && (r.URL.Path == folder.PathUploads || r.URL.Path == folder.PathCompare)
 }
 
 // IsMutatingRequest reports whether the method of a request allows it to change something.

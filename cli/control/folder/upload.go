@@ -79,6 +79,8 @@ func (f *Folder) SetPath(path string) {
 func (f *Folder) Routes() []api.Route {
 	return []api.Route{
 		api.On("POST", PathUploads, f.serveUpload),
+		api.On("POST", PathAlike, api.Answers(f.listAlike)),
+		api.On("POST", PathCompare, f.serveComparison),
 		api.On("DELETE", PathUploads, api.Answers(f.cancelUploadBatch)),
 	}
 }

@@ -58,6 +58,9 @@ type servedLink struct {
 	unshared atomic.Bool // that share was removed
 	area     share.Area  // the local networks in which the link was made
 
+	sharePath string // set together with path if that is the path of a share, and not of the link's own record
+	origins   originShares
+
 	// Set only for the link of an offer; see offerlink.go.
 	offer       string // ID of the offer; empty: this is a link of POST /serve-link
 	text        string
@@ -83,6 +86,7 @@ func (l *servedLink) servingEvent() *ServingLink {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	line := &ServingLink{URL: l.Url, WebLink: l.webLink, Expires: l.expires.UTC().Truncate(time.Second), Receive: l.req.Receive, Received: l.received, Files: slices.Clone(l.last)}
+	line.Share = l.sharePath
 	if len(l.items) > 0 {
 		line.Name = l.items[0].Name
 		line.ID = l.items[0].ID
@@ -157,7 +161,7 @@ func explainListenError(err error, addr netip.Addr, port int) error {
 
 func (l *servedLink) awaitEnd(ctx context.Context) {
 	look := linkLook
-	if l.ofShare {
+	if l.ofShare || l.origins.exist() {
 		look = shareLook
 	}
 	for left := l.timeLeft(); left > 0 && ctx.Err() == nil && !l.isUnshared(); left = l.timeLeft() {
@@ -165,9 +169,12 @@ func (l *servedLink) awaitEnd(ctx context.Context) {
 	}
 }
 
-// isUnshared reports whether the link's share was removed, or is a download in which the user has restricted an entry. It stays
-// true even if the user shares the file again.
+// isUnshared reports whether the link's share was removed or narrowed, or is a download in which the user has restricted an entry.
+// It stays true even if the user shares the file again.
 func (l *servedLink) isUnshared() bool {
+	if l.origins.haveEnded(share.RecordsOf(l.contents.Library)) {
+		l.unshared.Store(true)
+	}
 	if l.ofShare && !l.unshared.Load() {
 		library := l.contents.Library
 		shares, err := l.findServedRecords()

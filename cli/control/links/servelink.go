@@ -112,12 +112,18 @@ const (
 // or the client closes the connection. With Detached, the link stays when the connection closes, and ends
 // when the daemon stops.
 type ServeLinkRequest struct {
-	// name, ID, link or absolute path of the file or directory to serve; may be empty if Receive is set: the
-	// link then only receives files
+	// name, ID, link or absolute path of the file or directory to serve; may be empty if Share is set, or if Receive
+	// is set: the link then only receives files
 	What string `json:"what"`
 	// Absolute path of the local file or directory that the text in "what" may refer to. It is served unless
 	// this text is the name of a share. It is shared until the link ends.
 	Path string `json:"path,omitempty"`
+	// Absolute path of a share, as GET /shares lists it, in place of "what". The link serves the present version of that share, and
+	// ends when the share ends or is narrowed.
+	Share string `json:"share,omitempty"`
+	// with share; true: the user has not asked for this link, so a share for certain people gets an error of the kind
+	// restricted_share, and a peer that does not listen on a local network one of the kind no_network_address
+	Unasked bool `json:"unasked,omitempty"`
 
 	Literal      bool     `json:"literal,omitempty"`       // true: treat the requested text as a name, even if it looks like an ID, a link or a path
 	Peers        []string `json:"peers,omitempty"`         // addresses of peers to ask first: IP:PORT, HOST:PORT or a full multiaddr
@@ -145,6 +151,8 @@ type ServingLink struct {
 	Receive  string         `json:"receive,omitempty"`  // absolute path of the directory for files that browsers send; left out: browsers can't send files
 	Received int            `json:"received,omitempty"` // number of files that browsers have sent
 	Files    []ReceivedFile `json:"files,omitempty"`    // the last 100 files that browsers have sent, newest last
+
+	Share string `json:"share,omitempty"` // absolute path of the share to which the link belongs; left out: it belongs to none
 	api.Told
 }
 
@@ -273,6 +281,9 @@ func (s *Server) openLink(ctx context.Context, req ServeLinkRequest) (*servedLin
 	l := s.newLink(time.Now().Add(req.expireDuration()))
 	l.area = s.Cfg.Contents.Library.AreaHere()
 	l.req = req
+	if req.Share != "" {
+		return l, s.openLinkOfRow(l)
+	}
 	if req.What == "" && req.Receive != "" {
 		l.from = s.Cfg.Alias()
 		return l, l.listenAndAddRoutes(req.Address, req.Port)
@@ -301,14 +312,7 @@ func (s *Server) openLink(ctx context.Context, req ServeLinkRequest) (*servedLin
 			opened.Close()
 		}
 	}
-	if own, err := findShares(s.Cfg.Contents.Library, req.What); err == nil && len(own) == 1 && own[0].ID == meant.ID {
-		l.path = own[0].Path
-		l.local = &linkedPath{records: share.RecordsOf(s.Cfg.Contents.Library), path: l.path}
-	}
-	_, err = findShares(s.Cfg.Contents.Library, meant.ID.String())
-	l.ofShare = err == nil
-	meant.Name = cmp.Or(meant.Name, share.Name(meant.ID.Hex()))
-	l.items = []share.Meant{meant}
+	l.bindToMeant(m, meant)
 	return l, l.listenAndAddRoutes(req.Address, req.Port)
 }
 
@@ -346,9 +350,13 @@ func chooseListenAddr(m node.Machine, given string) (netip.Addr, error) {
 	}
 	a := findHomeAddr(m)
 	if !a.IsValid() {
-		return a, fault.Errorf(fault.Failed, "this device has no private IPv4 address").WithHint("name the one to serve at: --address IP").OfKind("no_network_address")
+		return a, errNoNetworkAddress()
 	}
 	return a, nil
+}
+
+func errNoNetworkAddress() error {
+	return fault.Errorf(fault.Failed, "this device has no private IPv4 address").WithHint("name the one to serve at: --address IP").OfKind("no_network_address")
 }
 
 // OfferLink describes the link of an offer, for phones without p2pshare.

@@ -55,7 +55,9 @@ func (p *linkedPath) copyWatchedShare(ctx context.Context, library *share.Librar
 	p.watchedID = shared.ID
 	if shared.Kind == share.KindDir {
 		text := "the link shows the files of your watched share, also later ones, but no hidden ones"
-		if omitted, _ := library.OmittedFromShare(ctx, shared.Path); len(omitted) > 0 { // only this text depends on it
+		omitted, _ := library.OmittedFromShare(ctx, shared.Path) // only this text depends on it
+		omitted = slices.DeleteFunc(omitted, report.IsProgramEntry)
+		if len(omitted) > 0 {
 			text += "; that share leaves out " + share.Escape(strings.Join(omitted, ", "))
 		}
 		p.warnings = []share.Message{{Text: text}}
@@ -76,13 +78,13 @@ func (p *linkedPath) findWatchedID() content.ID {
 	return content.ID{}
 }
 
-// findCurrent returns the version to serve now. ok is false if that is the one with which the link began.
+// findCurrent returns the version to serve now. ok is false if the record can't be read.
 func (p *linkedPath) findCurrent() (_ share.Share, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now, err := p.find()
-	if err != nil || p.owner.IsZero() {
-		return now, now.Watched
+	if err != nil {
+		return now, false
 	}
 	if p.watchedID.IsZero() {
 		return now, true

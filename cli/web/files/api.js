@@ -110,6 +110,11 @@ export async function change(method, path, body = {}, on = line => {}, signal) {
 }
 
 export const post = (path, body, on, signal) => change('POST', path, body, on, signal)
+
+/** @type {(path: string, body: Blob, signal: AbortSignal) => Promise<any>} postBytes returns the only line of the response. */
+export const postBytes = async (path, body, signal) =>
+  (await ask(path, { method: 'POST', headers: { 'Content-Type': 'application/octet-stream' }, body, signal })).json()
+
 export const remove = (path, body) => change('DELETE', path, body)
 
 // upload sends a file, and calls on with the number of bytes sent so far. It does not use

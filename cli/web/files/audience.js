@@ -21,7 +21,8 @@ export function describeAudience(scope) {
 const peopleMax = 50 // devices to choose from
 
 // makeAudience returns the fields for choosing an audience, which begin with scope. readScope
-// returns the choice, and draw updates the devices to choose from.
+// returns the choice, isChanged reports whether that differs from the beginning, and draw
+// updates the devices to choose from.
 export function makeAudience(scope) {
   const chosen = new Set(peopleOf(scope))
   const first = chosen.size ? 'people' : scope?.lan_only ? 'lan_only' : needsLink(scope) ? 'by_link' : scope?.unlisted ? 'unlisted' : ''
@@ -53,6 +54,12 @@ export function makeAudience(scope) {
     return { ...kept, to, also }
   }
 
+  function isChanged() {
+    const before = peopleOf(scope)
+    const hasOtherPeople = chosen.size !== before.length || before.some(id => !chosen.has(id))
+    return select.value !== first || (first === 'people' && hasOtherPeople)
+  }
+
   draw()
-  return { element: h('div', {}, h('label', { class: 'inline wide' }, h('span', {}, t.whoCanSee), select), list), select, readScope, draw }
+  return { element: h('div', {}, h('label', { class: 'inline wide' }, h('span', {}, t.whoCanSee), select), list), select, readScope, isChanged, draw }
 }

@@ -1,7 +1,7 @@
 // Links to shares: for people with p2pshare, and for browsers. The latter can also receive files.
 
 import { one, post, remove } from './api.js'
-import { $, act, button, copier, h, keyed, setText, show as showDialog, tell } from './dom.js'
+import { $, act, button, copier, h, keyed, setChildren, setText, show as showDialog, tell } from './dom.js'
 import { here, lastName, opener, revealer } from './here.js'
 import { reachText } from './internet.js'
 import { t } from './lang.js'
@@ -47,13 +47,19 @@ export function start() {
 }
 
 // openLink returns the active browser link of a share, if there is one.
-export const openLink = share => served.find(l => l.id === share.id && l.name === share.name)
+export const openLink = share => served.find(l => l.share === share.path)
+
+// isInRow reports whether a link is shown in the row of its share.
+function isInRow(l) {
+  const share = library.at(l.share)
+  return !!share && !share.kept && !share.download && openLink(share) === l
+}
 
 // draw lists the links and the files received through them. The link of a share is shown in
 // the row of that share instead.
 function draw() {
   if (!told) return
-  const others = served.filter(l => !l.name || !library.has(l.id))
+  const others = served.filter(l => !isInRow(l))
   $('links').hidden = !others.length
   keyed($('links-list'), others, l => l.url, makeRow)
   const newest = [...files.values()].reverse()
@@ -123,60 +129,72 @@ const peerLink = ({ link, id, reach, obstacles }) => [
   h('details', {}, h('summary', {}, t.qrAndID), picture(link, t.qrOfLink), h('p', { class: 'mono' }, id)),
 ]
 
-// isNear reports whether a multiaddr belongs to a local network, where phones can reach it.
-const isNear = addr => /^\/ip4\/(10|192\.168|172\.(1[6-9]|2\d|3[01]))\./.test(addr)
-
 // showLink shows all links to a share.
 export async function showLink(share) {
-  const [linked, now] = await Promise.all([one('link', { what: share.path }), one('status')])
+  const linked = await one('link', { what: share.path })
   showDialog(visible(share.name),
     linked.web_link && [h('h3', {}, t.forAnyBrowser), anyBrowser(linked.web_link, linked.reach === 'network' ? t.opensNearby : t.opensAnywhere)],
-    h('h3', {}, t.forABrowser), forBrowsers(share, now.addrs.some(isNear)),
+    h('h3', {}, t.forABrowser), forBrowsers(share),
     h('h3', {}, t.forPeers), peerLink(linked))
 }
 
 const times = [[600, t.tenMinutes], [3600, t.oneHour], [86400, t.oneDay], [7 * 86400, t.oneWeek]]
 
 // forBrowsers returns the part of a share's dialog for people without p2pshare. It opens a
-// link immediately, unless the share is restricted to one peer, or this machine is not on a
-// local network.
-function forBrowsers(share, near) {
+// link immediately, unless the peer wants the user to ask for it.
+function forBrowsers(share) {
   const place = h('div', { role: 'status' })
-  let now = openLink(share)
+  const summary = h('summary', {}, t.otherTerms)
+  const terms = h('details')
+  let now
   const put = link => {
     now = link
     place.replaceChildren(browserLink(link))
   }
-  const serve = async terms => {
+  const drawTerms = () => setChildren(terms, summary, serving(now, async chosen => {
+    if (chosen) await serve(chosen)
+    terms.open = false
+    drawTerms()
+    summary.focus()
+  }))
+  const serve = async chosen => {
     const before = now
-    put(await post('serve-link', { what: share.id, detached: true, ...terms }, line => line.event === 'warning' && tell(said(line))))
+    put(await post('serve-link', { share: share.path, detached: true, ...chosen }, line => line.event === 'warning' && tell(said(line))))
     if (before) await remove('serve-link', { url: before.url }).catch(() => {}) // the link may have expired
   }
   const say = text => place.replaceChildren(h('p', {}, text))
-  if (now) put(now)
-  else if (share.kept || share.scope?.to) say(t.onlyForSome)
-  else if (!near) say(said({ kind: 'no_network_address' }))
+
+  const open = openLink(share)
+  if (open) put(open)
   else {
     say(t.oneMoment)
-    serve({ expire_s: 3600 }).catch(error => say(said(error)))
+    serve({ expire_s: 3600, unasked: true }).then(() => terms.open || drawTerms(), error => say(said(error)))
   }
-  return [place, h('details', {}, h('summary', {}, t.otherTerms), serving(serve))]
+  drawTerms()
+  return [place, terms]
 }
 
-// serving returns the form for the settings of a link.
-function serving(serve) {
-  const receive = h('input', { type: 'checkbox', name: 'receive' })
-  const into = h('label', { class: 'grow', hidden: true }, t.saveTheirsIn, h('input', { name: 'dir', value: here.folder, autocomplete: 'off', spellcheck: 'false' }))
+// serving returns the form for the settings of a link. It begins with those of the open link, if there is one, and then calls
+// submit without settings if the user has changed none.
+function serving(open, submit) {
+  const receive = h('input', { type: 'checkbox', name: 'receive', checked: !!open?.receive })
+  const into = h('label', { class: 'grow', hidden: !receive.checked }, t.saveTheirsIn,
+    h('input', { name: 'dir', value: open?.receive ?? here.folder, autocomplete: 'off', spellcheck: 'false' }))
   receive.addEventListener('change', () => { into.hidden = !receive.checked })
-  return h('form', { class: 'row', id: 'serve', onsubmit: act(async event => {
+
+  const host = open ? new URL(open.url).hostname.replace(/^\[|\]$/g, '') : ''
+  const spans = open ? [['', until(open.expires)], ...times] : times
+  const secondsLeft = () => Math.max(1, (Date.parse(open.expires) - Date.now()) / 1000)
+
+  return h('form', { class: 'row', id: 'serve', onsubmit: act(event => {
     const form = event.target
-    await serve({ expire_s: Number(form.expire.value),
-      ...(form.address.value.trim() && { address: form.address.value.trim() }),
-      ...(receive.checked && { receive: form.dir.value.trim() }) })
-    form.closest('details').open = false
+    const address = form.address.value.trim()
+    const dir = receive.checked ? form.dir.value.trim() : ''
+    const isUnchanged = open && !form.expire.value && address === host && dir === (open.receive ?? '')
+    return submit(!isUnchanged && { expire_s: Number(form.expire.value) || secondsLeft(), ...(address && { address }), ...(dir && { receive: dir }) })
   }) },
-  h('label', { class: 'grow' }, t.forHowLong, h('select', { name: 'expire' }, times.map(([s, text]) => h('option', { value: s, selected: s === 3600 }, text)))),
-  h('label', { class: 'grow' }, t.atAddress, h('input', { name: 'address', autocomplete: 'off', spellcheck: 'false', placeholder: t.usualAddress })),
+  h('label', { class: 'grow' }, t.forHowLong, h('select', { name: 'expire' }, spans.map(([s, text]) => h('option', { value: s, selected: s === (open ? '' : 3600) }, text)))),
+  h('label', { class: 'grow' }, t.atAddress, h('input', { name: 'address', value: host, autocomplete: 'off', spellcheck: 'false', placeholder: t.usualAddress })),
   h('label', { class: 'check' }, receive, t.letThemSend), into,
   h('button', { class: 'main' }, t.makeLink))
 }

@@ -1,7 +1,7 @@
 // Lists the shares of this device. New ones are made in sharing.js.
 
 import { describeUploads } from './activity-uploads.js'
-import { all as collect, remove } from './api.js'
+import { all as collect, post, remove } from './api.js'
 import { describeAudience, makeAudience } from './audience.js'
 import { browse } from './browse.js'
 import { describeEnded } from './crowds.js'
@@ -112,7 +112,7 @@ function makeRow(share) {
       const outdated = share.state === 'modified' || fileProblem
       setTarget(link, share, name)
       save.href = link.href + (share.kind === 'dir' ? '&format=zip' : '')
-      setChildren(main, ...gone ? [locate] : [outdated && anew, give, link, elsewhere && link.textContent !== save.textContent && save, access])
+      setChildren(main, ...gone ? [!share.owner && locate] : [outdated && !share.owner && anew, give, link, elsewhere && link.textContent !== save.textContent && save, share.own && access])
       setChildren(others, !gone && reveal, !fileProblem && share.problem_count && leftOut, reachable && shut, stop)
       const lines = [...describeEnded(share.path), ...describeUploads(share.path)]
       keyed(uploads, lines, line => line, line => ({ element: h('p', { class: 'meta' }, line) }))
@@ -127,25 +127,25 @@ function makeRow(share) {
   }
 }
 
-// addAgain shares a path with the settings of an existing share, except for changes.
-function addAgain(share, changes) {
-  const { path, name, scope, mirrors, note, exclude, hidden } = share
-  return addPath({ path, name, scope, mirrors, note, exclude, hidden, watch: !!share.watch, continues: path, drop_restrictions: true, ...changes }, visible(name))
-}
+// addAgain shares a path with the settings that an existing share has now.
+const addAgain = (share, path = share.path) => addPath({ path, continues: share.path, same_options: true, drop_restrictions: true }, visible(share.name))
 
 async function shareAnew(share, name) {
   if (await ask(t.shareAgainAsk(name), t.shareAgainMeans(visible(share.path)), t.share)) showNew(await addAgain(share))
 }
 
 async function changeAudience(share, name) {
-  let scope = presentScope(share)
-  const audience = makeAudience(scope)
-  if (!await ask(name, [audience.element, h('p', { class: 'quiet' }, t.theyKeepCopies)], t.save, () => { scope = audience.readScope() })) return
-  const link = openLink(share)
-  if (link && scope?.to) await close(link) // others could still download it there
-  await addAgain(share, { scope, until: share.until, continues: undefined })
+  const audience = makeAudience(presentScope(share))
+  const warnings = []
+  let now
+  await ask(name, [audience.element, h('p', { class: 'quiet' }, t.theyKeepCopies)], t.save, async () => {
+    if (!audience.isChanged()) return
+    now = await post('shares/audience', { path: share.path, scope: audience.readScope() }, line => line.event === 'warning' && warnings.push(said(line)))
+  })
+  if (!now) return
+
   $('just-shared').replaceChildren()
-  tell(t.onThing(name, describeAudience(scope)))
+  tell([t.onThing(name, describeStanding(now)), ...new Set(warnings)].join(' · '))
 }
 
 // findMoved asks where a missing share is now. Shares that were moved along with it, for example to a
@@ -154,7 +154,7 @@ async function findMoved(share, name) {
   const chosen = await browse(t.whereIs(name), { files: share.kind !== 'dir' })
   if (!chosen) return
   const move = async (share, path) => {
-    await addAgain(share, { path })
+    await addAgain(share, path)
     if (path !== share.path && library.at(share.path)) await remove('shares', { what: share.path }).catch(() => {}) // adding may have replaced it
   }
   const [from, to] = differingStarts(share.path, chosen.path)
@@ -185,8 +185,15 @@ function showLeftOut(share) {
 }
 
 async function stopSharing(share, name) {
-  if (!await ask(t.stopSharingAsk(name), t.fileStays, t.stopSharingYes)) return
-  await remove('shares', { what: share.path })
+  const effects = [h('p', {}, t.fileStays), share.own && h('p', {}, t.theyKeepCopies, ' ', t.seedersStop)].filter(Boolean)
+  if (!await ask(t.stopSharingAsk(name), effects, t.stopSharingYes)) return
+
+  const removed = await remove('shares', { what: share.path })
   $('just-shared').replaceChildren()
-  tell(t.notSharedNow(name))
+  if (!removed?.still_in) {
+    tell(t.notSharedNow(name))
+    return
+  }
+  show(name, h('p', {}, t.stillInFolders(removed.still_in.length)),
+    h('ul', { class: 'inner' }, removed.still_in.map(path => h('li', {}, h('bdi', {}, visible(path))))))
 }

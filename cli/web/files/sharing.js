@@ -4,22 +4,25 @@
 import { post, remove } from './api.js'
 import { makeAudience } from './audience.js'
 import { browse } from './browse.js'
-import { $, alarm, ask, button, h, remember, remover, tell } from './dom.js'
+import { $, alarm, ask, button, h, remover, tell } from './dom.js'
 import { chooser, copyIn, missing, things, title, working } from './files.js'
 import { t } from './lang.js'
+import { rememberAudience } from './lastaudience.js'
 import * as library from './library.js'
 import { field, showLink } from './links.js'
+import { findShared } from './sharedalready.js'
 import { visible } from './text.js'
 import { said } from './words.js'
 
 let audience // of new shares
 let newest = '' // path of the share whose link is shown
-let known = [] // the shares, and things that were shared in this tab since these were loaded
+let known = [] // the shares
+let audienceLoaded // resolves when the list shows the last choice
 
 export function start() {
   audience = makeAudience({ unlisted: true, by_link: true })
   $('audience').append(audience.element)
-  remember(audience.select)
+  audienceLoaded = rememberAudience(audience).catch(alarm)
   chooser('share', take, shareInPlace)
   library.follow('shares', shares => {
     const hasNewest = () => known.some(share => share.path === newest)
@@ -33,13 +36,29 @@ export const drawAudience = () => audience.draw()
 
 // take copies dropped or chosen files into the folder and shares the copies.
 export async function take(dropped) {
+  await audienceLoaded
   const terms = { scope: audience.readScope(), if_restricted: 'refuse', refuse_taken_name: true } // read it now, because the user may change it for the next files
   let some = await things($('sharing'), dropped)
-  const again = some.filter(thing => known.some(share => share.name === thing.name && share.size === thing.size))
+  const again = await findSharedInRow(some)
+  if (!again) return
   if (again.length && !await ask(t.shareTwice(title(again), again.length), t.shareTwiceMeans, t.shareTwiceYes)) {
     some = some.filter(thing => !again.includes(thing))
   }
   if (some.length) await shareAll(some, terms)
+}
+
+// findSharedInRow shows a row while the peer compares the things with its shares. It returns nothing if the user cancels that.
+async function findSharedInRow(things) {
+  if (!things.length) return []
+  const stop = new AbortController()
+  const row = working($('sharing'), title(things), () => stop.abort())
+  try {
+    return await findShared(things, stop.signal)
+  } catch (error) {
+    if (!stop.signal.aborted) throw error
+  } finally {
+    row.end()
+  }
 }
 
 let turn = Promise.resolve() // earlier tasks, which must end first, because parallel ones would use up the browser's connections
@@ -67,9 +86,7 @@ async function run(things, terms, row, signal) {
       now.delete(thing.root)
       if (error) failed.push({ name: thing.name, error })
       else if (thing.files.every(f => f.copied)) thing.shared = true
-      if (error) return
-      shared++
-      known.push(thing)
+      if (!error) shared++
     }
     try {
       if (things.length === 1 && now.size) {
@@ -122,6 +139,7 @@ const togetherMax = 100 // paths per request
 
 // shareInPlace shares a folder or a file of the peer's computer without a copy.
 async function shareInPlace() {
+  await audienceLoaded
   const scope = audience.readScope()
   const watch = h('input', { type: 'checkbox', name: 'watch', checked: true })
   const chosen = await browse(t.chooseToShare, { files: true, options: h('label', { class: 'check' }, watch, t.keepUpToDate) })

@@ -6,11 +6,11 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path"
 	"slices"
 
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
+	sharereport "github.com/p2pshare/p2pshare/share/report"
 )
 
 // This file collects the facts from which JudgeOriginal judges whether the user can delete the original of a pin.
@@ -22,7 +22,8 @@ type originalChecks struct {
 	hasSettled   bool
 	isUncompared bool
 
-	hasOpenDatabase bool
+	hasOpenDatabase  bool
+	lacksOldVersions bool
 }
 
 // recordVerdict completes the answer after all checks.
@@ -52,7 +53,7 @@ func (job *Job) listFacts() Facts {
 		WasEdited:       job.Edited != "",
 		IsUncompared:    job.checks.isUncompared,
 		HasOpenDatabase: job.checks.hasOpenDatabase,
-		LacksFiles:      len(job.Omitted) > 0 || job.LeftOut > 0,
+		LacksFiles:      len(job.Omitted) > 0 || job.LeftOut > 0 || job.checks.lacksOldVersions,
 	}
 	if job.Edited != "" {
 		f.Path = job.Edited
@@ -138,14 +139,11 @@ func (pn *Pinner) findOmitted(ctx context.Context, job *Job) {
 	}
 }
 
-// oldVersionsDir has the files that a restore has replaced. They matter only for the advice to delete the directory.
-const oldVersionsDir = ".p2pshare-old"
-
-// recordOmitted takes the result of a search for the entries that the replicas of a directory lack.
+// recordOmitted takes the result of a search for the entries that the replicas of a directory lack. The old versions that the program
+// keeps there matter only for the advice to delete the directory.
 func (job *Job) recordOmitted(omitted []string, err error) {
-	job.Omitted = slices.DeleteFunc(omitted, func(entry string) bool {
-		return job.order.Replace && path.Base(entry) == oldVersionsDir
-	})
+	job.checks.lacksOldVersions = !job.order.Replace && slices.ContainsFunc(omitted, sharereport.IsProgramEntry)
+	job.Omitted = slices.DeleteFunc(omitted, sharereport.IsProgramEntry)
 	if err != nil {
 		job.checks.isUncompared = true
 	}

@@ -37,12 +37,15 @@ const listenPortName = "port"
 // lazyLists are the JSON files that a peer reads only when it needs them.
 var lazyLists = []string{
 	jobs.TransfersName, access.SessionsName, LabelsFile, HomesFile, node.BootstrapIDsFile, "ipfs-peers.json", "shown.json",
+	LastAudienceFile,
 }
 
 // Files of package health in the data directory.
 const (
 	LabelsFile = "blocked-names.json"
 	HomesFile  = "user-homes.json"
+
+	LastAudienceFile = "last-audience.json"
 )
 
 // lostWith says what the user misses after a file was set aside, by the name of the file. Other files get lostWithOthers.
@@ -60,6 +63,7 @@ var lostWith = map[string]string{
 	LabelsFile:            "blocked devices are listed without their names",
 	node.BootstrapIDsFile: "an earlier change of a bootstrap peer's ID is no longer reported",
 	HomesFile:             "shares are not found again if your home folder has moved",
+	LastAudienceFile:      "the web interface proposes new shares for people with the link again",
 	repeating.FileName:    "pins are no longer repeated: run pin --every again",
 	"pin-disks.json":      "a pin does not notice a missing disk inside its folder until it has seen that disk again",
 	"networks.json":       "shares from before a change of the network key may be held back",

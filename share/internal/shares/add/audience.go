@@ -1,0 +1,153 @@
+package add
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// This file gives a share another audience. It works from the catalog alone, so the share gets no file and no version that it did
+// not have.
+
+// ChangeAudience implements Library.ChangeAudience of package share. Of the options, it uses Scope, Area and WarnMessage.
+func (ad *Adder) ChangeAudience(ctx context.Context, path string, o Options) (s report.Share, err error) {
+	a := &addJob{adder: ad, path: path, options: o, progress: report.NewMeter(nil, report.PhaseHashing)}
+	if err := a.checkRequest(); err != nil {
+		return s, err
+	}
+
+	err = ad.retryWithRecord(ctx, report.Owner{}, path, func(old catalog.Record) (err error) {
+		s, err = a.publishForAudience(ctx, old)
+		if errors.Is(err, catalog.ErrChanged) { // a scan has published another version
+			return catalog.ErrReplaced
+		}
+		return err
+	})
+	if err != nil {
+		return s, err
+	}
+	if s.Path == "" {
+		return s, fmt.Errorf("%s: %w", names.Escape(path), report.ErrNotShared)
+	}
+
+	if err := a.replaceOtherSpellings(s, path); err != nil {
+		a.warnf("", "it may still be shared under another path: %v", err)
+	}
+	a.warnAndLiftRestriction(ctx, s)
+	ad.restrictRealPlaces(s)
+	return s, ad.Publisher.AnnounceLater(path)
+}
+
+// publishForAudience replaces old by a record with the scope and the area of the job.
+func (a *addJob) publishForAudience(ctx context.Context, old catalog.Record) (report.Share, error) {
+	ad := a.adder
+	if !old.Own {
+		return report.Share{}, report.Explainf(report.ErrRefused, "a download has the audience that its publisher has chosen; add it to share it yourself")
+	}
+
+	options, _ := OptionsOf(old) // the walk's options are not needed
+	options.Scope = a.options.Scope
+	options.Area = a.options.Area
+	options.WarnMessage = a.options.WarnMessage
+	a.options = options
+	a.previous = old
+	a.isDir = old.Kind == names.KindDir
+
+	r, err := a.takeOutRestrictedEntries(ctx)
+	if err != nil {
+		return report.Share{}, err
+	}
+
+	was := r
+	r.Scope = options.Scope
+	r.Area = options.Area
+	r.Area = ad.Access.Terms.Now().SettleArea(r.Share)
+	return ad.Publisher.Republish(r, was)
+}
+
+// takeOutRestrictedEntries publishes a.previous without the entries that the new audience must not get, and returns its record.
+func (a *addJob) takeOutRestrictedEntries(ctx context.Context) (catalog.Record, error) {
+	ad := a.adder
+	old := a.previous
+	paths, problems, err := a.findRestrictedEntries(ctx)
+	if err != nil || len(paths) == 0 {
+		return old, err
+	}
+
+	var part report.Share
+	err = ad.publishWithoutEntries(ctx, old, paths, false, func(r *catalog.Record) {
+		r.Problems = problems.First
+		r.ProblemCount = problems.Count
+		part = r.Share
+	})
+	if err != nil {
+		return old, err
+	}
+
+	r, _, err := ad.Catalog.ByPath(a.path)
+	if err == nil && r.ID != part.ID {
+		err = catalog.ErrReplaced
+	}
+	return r, err
+}
+
+// findRestrictedEntries returns the entries of a.previous that are for fewer people than the job, and the share's problems with them.
+func (a *addJob) findRestrictedEntries(ctx context.Context) (paths []string, problems report.Problems, err error) {
+	if !a.isDir {
+		return nil, problems, nil
+	}
+	a.lifted, err = a.adder.RestrictionAround(a.path)
+	if err != nil {
+		return nil, problems, err
+	}
+	problems = report.Problems{First: slices.Clone(a.previous.Problems), Count: a.previous.ProblemCount}
+
+	prefix := strings.TrimSuffix(a.path, string(filepath.Separator)) + string(filepath.Separator)
+	checkedDirs := map[string]error{}
+	for f, err := range a.adder.Catalog.FilesFrom(a.previous.Key, prefix) {
+		if err := errors.Join(err, ctx.Err()); err != nil {
+			return nil, problems, err
+		}
+		if !strings.HasPrefix(f.Path, prefix) {
+			break
+		}
+
+		entry, err := a.checkRecordedFile(f, checkedDirs)
+		if _, isRestricted := errors.AsType[*restrictedError](err); err != nil && !isRestricted {
+			return nil, problems, err
+		}
+		isKnown := len(paths) > 0 && paths[len(paths)-1] == entry // the files of a directory follow each other
+		if err == nil || isKnown {
+			continue
+		}
+
+		p := report.ProblemOf(filepath.ToSlash(strings.TrimPrefix(entry, prefix)), err)
+		paths = append(paths, entry)
+		problems.Add(p)
+		a.warn(p.Warning())
+	}
+	return paths, problems, nil
+}
+
+// checkRecordedFile checks the directories above a file, and then the file, as a walk does. entry is the path that has failed.
+func (a *addJob) checkRecordedFile(f catalog.File, checkedDirs map[string]error) (entry string, _ error) {
+	for _, dir := range slices.Backward(slices.Collect(parentDirs(f.Path))) {
+		if len(dir) <= len(a.path) {
+			continue
+		}
+		if _, isChecked := checkedDirs[dir]; !isChecked {
+			checkedDirs[dir] = a.checkEntry(dir)
+		}
+		if err := checkedDirs[dir]; err != nil {
+			return dir, err
+		}
+	}
+	return f.Path, a.checkUnchangedFile(f.Path, f.Identity, &catalog.HashedFile{Path: f.Path, Record: f.FileRecord})
+}
