@@ -10,7 +10,7 @@ import (
 
 // AudienceRequest is the body of POST /shares/audience.
 type AudienceRequest struct {
-	Path  string      `json:"path"`           // absolute path of the share, as GET /shares lists it
+	Path  string      `json:"path,omitempty"` // absolute path of the share, as GET /shares lists it
 	Scope share.Scope `json:"scope,omitzero"` // who may find and download the share from now on; left out: everybody
 }
 
@@ -43,7 +43,7 @@ func (s *Server) changeAudience(r *http.Request, req AudienceRequest, out *api.S
 	return &AudienceChanged{Path: now.Path, Scope: now.Scope, Standing: library.StandingOf(now)}, nil
 }
 
-// chooseAreaOfAudience returns the networks of a share that gets another scope. They change only if it is or was for named people.
+// chooseAreaOfAudience returns the networks of a share that gets another scope. It keeps its own, unless it is or was for named people.
 func (t checkedTerms) chooseAreaOfAudience(old share.Share, scope share.Scope) share.Area {
 	if area, isLimited := t.earlier.FindArea(old, scope); isLimited {
 		return area

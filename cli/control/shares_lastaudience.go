@@ -14,7 +14,7 @@ import (
 )
 
 // LastAudience is the answer of GET and POST /shares/last-audience. It is the audience that the user has last chosen for new shares
-// in the web interface. No request uses it unless it says so in its scope.
+// in the web interface. It has no effect on other requests.
 type LastAudience struct {
 	Choice string `json:"choice"` // people, by_link, lan_only or everybody
 }
@@ -23,7 +23,7 @@ func (*LastAudience) Event() string { return "last_audience" }
 
 // LastAudienceRequest is the body of POST /shares/last-audience.
 type LastAudienceRequest struct {
-	Choice string `json:"choice"` // people, by_link, lan_only or everybody
+	Choice string `json:"choice,omitempty"` // people, by_link, lan_only or everybody
 	// true: a browser has stored this choice for an earlier release, so it counts only if it is stricter
 	IfStricter bool `json:"if_stricter,omitempty"`
 }

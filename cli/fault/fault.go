@@ -311,7 +311,7 @@ func Kinds() (all []string) {
 	}
 	return append(all, "no_folder", "relative_path", "no_sender", "own_code", "no_such_device", "pin_for_few", "pin_empty",
 		"pin_home_folder", "pin_open_group",
-		"no_network_address", "many_transfers", "no_invitation", "no_sealed_owner", "other_sealed_owner", "setting_locked", "bad_folder", "config_not_editable",
+		"no_network_address", "restricted_share", "many_transfers", "no_invitation", "no_sealed_owner", "other_sealed_owner", "setting_locked", "bad_folder", "config_not_editable",
 		"no_restart", "no_permission", "data_directory", "not_here", "bad_phrase") // set only with OfKind
 }
 

@@ -30,7 +30,7 @@ type Chosen struct {
 
 // AlikeRequest is the body of POST /uploads/alike.
 type AlikeRequest struct {
-	Things []Chosen `json:"things"`
+	Things []Chosen `json:"things,omitempty"`
 }
 
 // Alike lists the things that have the name and the size of a share. POST /uploads/compare tells whether they are shared.

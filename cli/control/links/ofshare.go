@@ -2,7 +2,9 @@ package links
 
 import (
 	"cmp"
+	"context"
 	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -22,7 +24,7 @@ import (
 const KindRestricted = "restricted_share"
 
 // openLinkOfRow makes the link of a request that names its share by the key of a row.
-func (s *Server) openLinkOfRow(l *servedLink) error {
+func (s *Server) openLinkOfRow(ctx context.Context, l *servedLink) error {
 	library := s.Cfg.Contents.Library
 	if !filepath.IsAbs(l.req.Share) || l.req.What != "" {
 		return fault.Errorf(fault.Usage, "share must be the absolute path of a share, and what must be empty")
@@ -38,6 +40,9 @@ func (s *Server) openLinkOfRow(l *servedLink) error {
 	}
 	if l.req.Unasked && !listensOnLocalNetwork(s.Cfg.Contents.Node.AddrInfo()) {
 		return errNoNetworkAddress()
+	}
+	if row.Kind != share.KindDir && !library.IsLocal(ctx, row.ID) {
+		return fmt.Errorf("%s: %w", share.Escape(row.Path), share.ErrModified)
 	}
 
 	l.bindToShare(row)

@@ -282,7 +282,7 @@ func (s *Server) openLink(ctx context.Context, req ServeLinkRequest) (*servedLin
 	l.area = s.Cfg.Contents.Library.AreaHere()
 	l.req = req
 	if req.Share != "" {
-		return l, s.openLinkOfRow(l)
+		return l, s.openLinkOfRow(ctx, l)
 	}
 	if req.What == "" && req.Receive != "" {
 		l.from = s.Cfg.Alias()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/manifest"
+	"github.com/p2pshare/p2pshare/share/names"
 )
 
 // Renew signs this peer's manifests again where necessary. The new signature makes a share the newest one of
@@ -33,16 +34,29 @@ func (pb *Publisher) Renew(ctx context.Context) error {
 			continue // it was renewed together with another share of the same name
 		}
 
-		same, err := pb.Catalog.ByName(r.Name.Digest())
-		if err != nil {
+		if err := pb.renewNamesakes(r.Name, func(s catalog.Record) bool { return s.Seq >= r.Seq }); err != nil {
 			return err
 		}
-		same = slices.DeleteFunc(same, func(s catalog.Record) bool { return !s.Own || s.Seq < r.Seq })
-		slices.SortFunc(same, func(a, b catalog.Record) int { return cmp.Compare(a.Seq, b.Seq) })
-		for _, s := range same {
-			if err := pb.renewManifest(s); err != nil {
-				return err
-			}
+	}
+	return nil
+}
+
+// RenewNewerNamesakes is called when the share old has got a new signature, so that the newest share of its name stays the newest.
+func (pb *Publisher) RenewNewerNamesakes(old catalog.Record) error {
+	return pb.renewNamesakes(old.Name, func(s catalog.Record) bool { return s.Key != old.Key && s.Seq > old.Seq })
+}
+
+// renewNamesakes signs the chosen ones of the user's shares with a name again, the oldest first.
+func (pb *Publisher) renewNamesakes(name names.Name, isChosen func(catalog.Record) bool) error {
+	same, err := pb.Catalog.ByName(name.Digest())
+	if err != nil {
+		return err
+	}
+	same = slices.DeleteFunc(same, func(s catalog.Record) bool { return !s.Own || !isChosen(s) })
+	slices.SortFunc(same, func(a, b catalog.Record) int { return cmp.Compare(a.Seq, b.Seq) })
+	for _, s := range same {
+		if err := pb.renewManifest(s); err != nil {
+			return err
 		}
 	}
 	return nil

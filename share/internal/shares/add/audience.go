@@ -37,6 +37,9 @@ func (ad *Adder) ChangeAudience(ctx context.Context, path string, o Options) (s 
 		return s, fmt.Errorf("%s: %w", names.Escape(path), report.ErrNotShared)
 	}
 
+	if err := ad.Publisher.RenewNewerNamesakes(a.previous); err != nil { // only log it, because the audience has changed
+		ad.Log.Warn("renewing a newer share of the same name failed", "path", path, "err", err)
+	}
 	if err := a.replaceOtherSpellings(s, path); err != nil {
 		a.warnf("", "it may still be shared under another path: %v", err)
 	}
