@@ -186,6 +186,9 @@ func (s *Server) serveLink(
 	ctx context.Context, g *errgroup.Group, r *http.Request, req ServeLinkRequest, out *api.Stream,
 ) (api.Event, error) {
 	req.Detached = req.Detached || api.WantsObject(r) // detach the link from a client that wants a single JSON object, because it can't follow the events
+	if req.Unasked {                                  // a refusal is then an ordinary answer, which browsers do not log as a failed request
+		out.Begin(api.ContentTypeLines)
+	}
 	l, err := s.openLink(r.Context(), req)
 	if err != nil {
 		return nil, s.Cfg.Explain(err)
