@@ -127,13 +127,14 @@ func (c *Coord) isDiskMissing() bool {
 func (c *Coord) checkNewGroupName(name string, id GroupID) error {
 	if name == "" || name == "." || name == ".." || len(name) > pinset.NameBytesMax || strings.ContainsAny(name, "/@\\") || !utf8.ValidString(name) ||
 		strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }) {
-		return fmt.Errorf("%w: group name %.80q: want 1 to %d bytes of text, no . or .., without /, \\ and @", ErrInvalid, name, pinset.NameBytesMax)
+		err := fmt.Errorf("%w: group name %.80q: want 1 to %d bytes of text, no . or .., without /, \\ and @", ErrInvalid, name, pinset.NameBytesMax)
+		return report.WithKey(err, "group.bad_name", nil)
 	}
 	if _, err := ParseGroupID(name); err == nil {
 		return fmt.Errorf("%w: group name %s: that is a group's ID", ErrInvalid, name) // Find could not tell this name from an ID
 	}
 	if k, err := c.FindKnown(name); err == nil && k.ID != id && (k.Follows || !c.isFormerMember(k.ID)) {
-		return report.Explainf(ErrExists, "a group called %q already exists", name)
+		return report.WithKey(report.Explainf(ErrExists, "a group called %q already exists", name), "group.name_taken", nil)
 	}
 	return nil
 }

@@ -56,7 +56,7 @@ func TestSealedPinWithTooFewMembers(t *testing.T) {
 
 	events, _ := follow(t, t.Context(), o.client[o.ann])
 	var now groups.PinsNow
-	for len(now.Pins) == 0 || now.Pins[0].RemedyKey != "pin.members" {
+	for len(now.Pins) == 0 || now.Pins[0].RemedyKey != "pin.members_idle" {
 		events.next("pins", &now)
 	}
 	if remedy := now.Pins[0].Remedy; !strings.Contains(remedy, "--no-store=false") {

@@ -1,8 +1,10 @@
 package e2e
 
 import (
+	"bytes"
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -36,7 +38,9 @@ func TestMembersJoinLeaveAndAreRemovedOnThePage(t *testing.T) {
 		{"leaving waits for the copies", g.waitForCopies},
 		{"an admin removes a member", g.removeMember},
 		{"an admin leaves in spite of a risk", g.leaveWithRisk},
+		{"without the voter, the page leads to recover", g.loseVoter},
 		{"an admin gives up the last copy", g.removeLastCopy},
+		{"a readable pin is kept again, encrypted", g.keepAgain},
 	} {
 		done := t.Run(step.name, func(t *testing.T) {
 			b.T = t
@@ -88,7 +92,6 @@ func (g pageGroup) joinAndAddFile(t *testing.T) {
 	g.ann.fill("Name of a new group", "family")
 	g.ann.pressAll("Create", "Close")
 	g.ann.sees("Invite…")
-	g.ann.misses("Leave…")
 	g.admit(g.bob)
 
 	g.bob.write(t, 1000, "diary.txt")
@@ -186,7 +189,20 @@ func (g pageGroup) removeMember(*testing.T) {
 	g.bob.sees("This computer was removed from the group*")
 	g.bob.misses("Asking the group…")
 	g.bob.check("removed")
-	g.bob.press("Remove from this list")
+
+	g.bob.press("Create or join another group")
+	g.bob.fill("Name of a new group", " ")
+	g.bob.press("Create")
+	g.bob.sees("A group needs a short name*")
+	g.bob.fill("Name of a new group", "family")
+	g.bob.pressAll("Create", "Close")
+	g.bob.seesMatch(`^1 of 1 member`)
+
+	g.bob.press("Remove from this list") // the new group has the same name, and stays
+	g.bob.misses("This computer was removed from the group*")
+	g.bob.press("Leave…")
+	g.bob.sees("This computer is the last member*")
+	g.bob.press("Leave anyway")
 	g.bob.sees(noGroupText)
 }
 
@@ -202,6 +218,80 @@ func (g pageGroup) leaveWithRisk(*testing.T) {
 	g.bob.check("leave-with-risk")
 	g.bob.press("Leave anyway")
 	g.bob.sees(noGroupText)
+}
+
+func (g pageGroup) loseVoter(t *testing.T) {
+	g.ann.daemon.End(t, os.Interrupt)
+	g.cat.sees("Switch on {}, and check the connection.")
+	g.cat.press("If ~ lost for good")
+	g.cat.sees("Don’t do this if they may only be off*")
+	g.cat.sees("p2pshare group recover --group family --key FILE")
+	g.cat.check("rescue")
+
+	g.ann.start(g.t)
+	g.cat.misses("Switch on {}, and check the connection.")
+}
+
+// keepAgain gives a file two rows with the same name. Each has the versions of both, and stops only itself.
+func (g pageGroup) keepAgain(t *testing.T) {
+	ann := g.ann
+	path := ann.write(t, 1000, "notes.txt")
+	ann.peer.Must(t, "pin", "--wait", "--every", "1d", "--replicas", "1", path)
+	first, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	ann.write(t, 2000, "notes.txt")
+	ann.pressAll("Keep copies of a file or folder…", "Home folder", "notes.txt", "I have kept it safe")
+	ann.sees("To restore files from this group*")
+	ann.press("Close")
+	readable, encrypted := *ann.user, *ann.user
+	readable.within = `^notes\.txt[^]*` + ann.translate("members can read it")
+	encrypted.within = `^notes\.txt[^]*` + ann.translate("encrypted")
+
+	encrypted.press("Stop keeping copies")
+	ann.seesMatch(ann.translate("This computer also stops copying {} regularly."))
+	ann.press("Cancel")
+
+	for _, folder := range []string{`\d`, `\(2\)`} {
+		encrypted.press("Restore…")
+		ann.at("members can read it").press("Restore")
+		restored := ann.awaitRestored(t, folder+`/notes\.txt$`, first)
+		if err := os.WriteFile(restored, []byte("spoiled"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		ann.pressAll("People", "Keep copies together, in a group")
+	}
+
+	readable.press("Stop keeping copies")
+	awaitNews := ann.watch("The group no longer keeps copies of {}")
+	ann.press("Stop keeping copies")
+	awaitNews()
+	if listed := fmt.Sprint(ann.peer.RunPlain(t, "pins").Events); strings.Count(listed, "name:notes.txt") != 1 || !strings.Contains(listed, "repeat:") {
+		t.Errorf("the pins are %s, want the encrypted notes.txt with its repetition", listed)
+	}
+}
+
+// awaitRestored waits for a download whose path matches a pattern, checks its bytes, and returns the path.
+func (o *owner) awaitRestored(t *testing.T, pattern string, want []byte) (path string) {
+	t.Helper()
+	isDone := eventually(t, func() bool {
+		for _, line := range o.peer.RunPlain(t, "transfers").Events {
+			if line.Text("state") == "done" && regexp.MustCompile(pattern).MatchString(line.Text("path")) {
+				path = line.Text("path")
+			}
+		}
+		return path != ""
+	})
+	if !isDone {
+		t.Fatalf("no download has ended at %s", pattern)
+	}
+
+	if got, err := os.ReadFile(path); !bytes.Equal(got, want) {
+		t.Errorf("%s has %d bytes, or other ones than the version: %v", path, len(got), err)
+	}
+	return path
 }
 
 func (g pageGroup) removeLastCopy(*testing.T) {

@@ -96,12 +96,18 @@ func (w *household) restoreCopies(t *testing.T, recoveryFiles []string) {
 	checkRestored(t, first, ann.readSavedPath("Taxes"), "2026.txt")
 	ann.pressAll("People", "Keep copies together, in a group")
 
-	bob.press("Restore with a recovery phrase…")
-	bob.chooseFiles("The file with your recovery phrase", recoveryFiles...)
-	bob.turn().Await("the words", `document.querySelector('dialog[open] textarea').value`)
-	bob.press("Restore")
-	checkRestored(t, ann.path("Documents", "Taxes", "2027.txt"), bob.readSavedPath("Taxes"), "2027.txt")
-	bob.press("Close")
+	for _, number := range []string{"", " (2)"} { // the second restore meets the edited result of the first
+		bob.press("Restore with a recovery phrase…")
+		bob.chooseFiles("The file with your recovery phrase", recoveryFiles...)
+		bob.turn().Await("the words", `document.querySelector('dialog[open] textarea').value`)
+		bob.press("Restore")
+		restored := bob.readSavedPath("Taxes") + number
+		checkRestored(t, ann.path("Documents", "Taxes", "2027.txt"), restored, "2027.txt")
+		if err := os.WriteFile(filepath.Join(restored, "2027.txt"), []byte("edited"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		bob.press("Close")
+	}
 
 	bob.at("Encrypted files of {}").press("Restore…")
 	bob.at("current").sees("Restore with a recovery phrase…")

@@ -15,8 +15,8 @@
 // proves that the owner has sealed it; see seal.Head.SealedBy. Peers with this key, and restores, accept
 // nothing else under the owner's names.
 //
-// Begin with Index.Resolve. versions.go and secondname.go find earlier versions, stage.go encrypts for the readers that
-// choice.go finds, and owner.go stores what a recovery phrase needs.
+// Begin with Index.Resolve. versions.go, secondname.go and namesakes.go find earlier versions, stage.go encrypts for the readers
+// that choice.go finds, and owner.go stores what a recovery phrase needs.
 package sealed
 
 import (

@@ -13,18 +13,19 @@ import (
 )
 
 // Versions is like Resolve, but returns all versions of the name, for each group the newest first. Sealed versions that
-// this peer can't open have Indexed.Unopened.
+// this peer can't open have Indexed.Unopened. The versions of namesakes follow.
 func (x *Index) Versions(ctx context.Context, group string, name share.Name) ([]share.Indexed, error) {
 	pins, isOwn, err := x.findSealedPins(ctx, group, name)
 	if err != nil {
 		return nil, err
 	}
 	if len(pins) > 0 {
-		return x.openVersionsOf(ctx, pins, name, isOwn)
+		found, err := x.openVersionsOf(ctx, pins, name, isOwn)
+		return append(found, x.listReadableNamesakes(ctx, group, name)...), err
 	}
 	all, missing := x.cfg.Coord.ResolveVersions(ctx, group, name)
 	if len(all) > 0 {
-		return all, missing
+		return append(all, x.listSealedNamesakes(ctx, group, name)...), missing
 	}
 	if found, _ := x.openVersionsOf(ctx, x.ListOnceSealed(group, name), name, true); len(found) > 0 { // otherwise the first error says more
 		return found, nil

@@ -118,6 +118,8 @@ type Indexed struct {
 	Silent []peer.ID // members that did not answer, and may have further versions
 	// Unopened is why this peer can't open a sealed version. Name, ID, Kind and Size then describe what the members see.
 	Unopened error
+	// NeedsID is true if another device has pinned the version under a second pin of this name. No time selects it.
+	NeedsID bool
 }
 
 // Sealed is the sealed replica of a content; see package seal.

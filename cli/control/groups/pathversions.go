@@ -66,7 +66,7 @@ func (s *Server) selectPathChanges(ctx context.Context, g coord.Known, cl *coord
 	reading.SetLimit(versionsReadAtOnce)
 	for i, v := range versions {
 		reading.Go(func() error {
-			states[i] = s.readPathState(ctx, g, all.pin, v, path)
+			states[i] = s.readPathState(ctx, g, v, path)
 			return nil
 		})
 	}
@@ -135,30 +135,35 @@ func listVersionsOfSilent(ctx context.Context, cl *coord.Client, all PinVersions
 		return nil
 	}
 
-	for _, b := range cl.History(string(all.pin)) {
+	var history []coord.Binding
+	for _, pin := range all.pins {
+		history = append(history, cl.History(string(pin))...)
+	}
+
+	for _, b := range history {
 		isSame := func(v PinVersion) bool { return v.ID == b.ID }
 		if b.ID.IsZero() || slices.ContainsFunc(all.Versions, isSame) || slices.ContainsFunc(list, isSame) {
 			continue
 		}
-		list = append(list, PinVersion{Date: time.UnixMilli(b.At).UTC(), By: b.By, ID: b.ID, Kind: share.Kind(b.Kind.String()), Size: b.Size,
+		list = append(list, PinVersion{Date: time.UnixMilli(b.At).UTC(), Pin: share.Name(b.Name), By: b.By, ID: b.ID, Kind: share.Kind(b.Kind.String()), Size: b.Size,
 			Copies: []coord.Peer{}, Incomplete: true, index: b.Index})
 	}
 	return list
 }
 
 // readPathState reads only the part of the version's listing that has the path.
-func (s *Server) readPathState(ctx context.Context, g coord.Known, pin share.Name, v PinVersion, path share.Path) pathState {
+func (s *Server) readPathState(ctx context.Context, g coord.Known, v PinVersion, path share.Path) pathState {
 	holders := slices.Concat(v.Copies, v.Damaged)
 	if len(holders) == 0 || v.What == "" {
 		return pathState{}
 	}
-	e := share.Indexed{Group: g.Name, Name: pin, ID: v.ID, Kind: v.Kind, Size: v.Size, IsEarlier: !v.Current}
+	e := share.Indexed{Group: g.Name, Name: v.Pin, ID: v.ID, Kind: v.Kind, Size: v.Size, IsEarlier: !v.Current}
 	for _, member := range holders {
 		if id, err := peer.Decode(string(member)); err == nil && id != s.cfg.Node.ID() {
 			e.Holders = append(e.Holders, peer.AddrInfo{ID: id})
 		}
 	}
-	if sealed.IsSealed(string(pin)) {
+	if sealed.IsSealed(string(v.Pin)) {
 		opened, err := s.cfg.Sealed.Open(ctx, e)
 		if err != nil {
 			return pathState{}

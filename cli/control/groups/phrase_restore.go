@@ -22,10 +22,12 @@ type RestoreRequest struct {
 	// The text of a recovery file, or the twelve words and the links of groups. Without a link, the groups of this peer are
 	// asked. The text is neither stored nor logged.
 	Text string `json:"text"`
-	Dir  string `json:"dir"` // absolute path of the directory to save in; no file in it is replaced
+	Dir  string `json:"dir"` // absolute path of the directory to save in; what has other content there stays, and the restored one gets a number
 
 	At  time.Time `json:"at,omitzero"`   // restore the versions of this time; left out: the newest ones
 	Pin string    `json:"pin,omitempty"` // restore only the pin with this name in GET /pins; left out: all
+
+	Group string `json:"group,omitempty"` // local name or ID of the only group to ask; the links in the text are then ignored
 }
 
 // NotRestored reports a file, a directory or a group that could not be restored. The restore continues.
@@ -67,7 +69,7 @@ func (s *Server) restoreWithPhrase(r *http.Request, req RestoreRequest, out *api
 	if err != nil {
 		return nil, err
 	}
-	links, err := findLinksToRestoreFrom(r.Context(), c, texts)
+	links, err := findLinksToRestoreFrom(r.Context(), c, req.Group, texts)
 	if err != nil {
 		return nil, err
 	}
@@ -83,8 +85,17 @@ func (s *Server) restoreWithPhrase(r *http.Request, req RestoreRequest, out *api
 	return &Restored{Failed: failed}, err
 }
 
-// findLinksToRestoreFrom parses the links that the user has given. If there are none, it returns those of this peer's groups.
-func findLinksToRestoreFrom(ctx context.Context, c *coord.Coord, texts []string) (links []coord.Link, _ error) {
+// findLinksToRestoreFrom returns the link of the named group, else the links that the user has given, else those of this peer's groups.
+func findLinksToRestoreFrom(ctx context.Context, c *coord.Coord, group string, texts []string) (links []coord.Link, _ error) {
+	if group != "" {
+		g, err := pickKnownGroup(c, group)
+		if err != nil {
+			return nil, err
+		}
+		link, err := c.Client(g.ID).Link(ctx)
+		return []coord.Link{link}, err
+	}
+
 	for _, text := range texts {
 		link, err := coord.ParseLink(text)
 		if err != nil {

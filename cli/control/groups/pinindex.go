@@ -60,7 +60,7 @@ func isInGroup(what share.What, g coord.Known) bool {
 
 // findVersionToPin finds NAME#PREFIX among the versions that the members list.
 func (s *Server) findVersionToPin(ctx context.Context, g coord.Known, cl *coord.Client, what share.What) (o coord.PinOptions, found bool, _ error) {
-	pin, _ := s.findPinName(ctx, g, what.Name) // after an error, it is the name itself
+	pin := s.findPinOfVersion(ctx, g, cl, what)
 	all, err := cl.Versions(ctx, pin)
 	if errors.Is(err, coord.ErrNotFound) {
 		return o, false, nil

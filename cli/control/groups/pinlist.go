@@ -49,6 +49,9 @@ type PinLine struct {
 	// reason why fewer replicas are planned than requested: "members" (too few) or "room" (too little free
 	// space)
 	Lack string `json:"lack,omitempty"`
+	// true: replicas are missing, and the user should follow Remedy; otherwise Remedy is only a suggestion
+	NeedsRemedy bool `json:"needs_remedy,omitempty"`
+	NeedsMember bool `json:"needs_member,omitempty"` // true: Remedy is needed, and starting the offline members would not be enough
 
 	Sentences report.Sentences `json:"sentences,omitempty"` // the values of Remedy, for a terminal; left out: no member is mentioned
 
@@ -208,6 +211,8 @@ func pinLines(p coord.Pin, holdings map[coord.Peer]coord.Holding, page coord.Pin
 	remedy, key := coord.SuggestRemedy(p, h, how.idle)
 	line.Remedy = line.Sentences.Add(remedy)
 	line.RemedyKey = key
+	line.NeedsRemedy = key != "" && h.Health != coord.HealthOK
+	line.NeedsMember = line.NeedsRemedy && slices.Contains([]string{"pin.members", "pin.members_idle", "pin.room"}, key)
 	if p.Replicas == coord.ReplicasAll {
 		line.Replicas = p.Wanted
 		line.All = true

@@ -17,7 +17,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
-// PinRequest is the body of POST /pins and DELETE /pins. DELETE uses only Group, What, Literal and Now.
+// PinRequest is the body of POST /pins and DELETE /pins. DELETE uses only Group, What, Literal, Pin and Now.
 type PinRequest struct {
 	Group    string    `json:"group,omitempty"`    // local name or ID of the group; may be left out if there is only one
 	What     string    `json:"what"`               // name, ID or link of the content; to pin it, also an absolute path on this machine
@@ -43,6 +43,10 @@ type PinRequest struct {
 	// Name for the pin of a path, also for its later versions. Left out: the path keeps the name of its pin. A first pin has the
 	// name of the path's share, or else its last component.
 	Name string `json:"name,omitempty"`
+
+	// For DELETE: the field "name" of a line of GET /pins. Only that pin ends, even if a sealed one has the same name for this peer.
+	// "what" is then only used in messages.
+	Pin share.Name `json:"pin,omitempty"`
 
 	Now   bool `json:"now,omitempty"`   // for DELETE: delete the replicas now, instead of after a day; for an admin, also those of earlier versions and of other members
 	Brief bool `json:"brief,omitempty"` // without Wait: leave the replicas and their holders out of the answer, which is then faster

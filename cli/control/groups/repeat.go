@@ -32,6 +32,8 @@ type Repeating struct {
 	Every  float64   `json:"every_s"`          // seconds of one span
 	Sealed bool      `json:"sealed,omitempty"` // true: the versions are encrypted
 	SafeAt time.Time `json:"safe_at,omitzero"` // time at which a run last found its version on another device; left out: none has
+
+	Findings []api.Finding `json:"findings,omitempty"` // only in lists of pins: what GET /doctor reports about the repetition
 }
 
 // RepeatBegun is the event that a repetition has begun.
@@ -202,7 +204,9 @@ func (s *Server) listRepeatsByName(g coord.Known) map[string]*Repeating {
 	byName := map[string]*Repeating{}
 	for _, j := range s.repeats.Jobs() {
 		if j.Group == g.ID.String() && !j.IsUnpinned {
-			byName[share.Name(j.Version.Name).Lookup()] = new(s.describeRepeat(j))
+			r := s.describeRepeat(j)
+			r.Findings = s.examineRepeat(j)
+			byName[share.Name(j.Version.Name).Lookup()] = &r
 		}
 	}
 	return byName
@@ -215,21 +219,27 @@ func (s *Server) ExamineRepeats() (findings []api.Finding) {
 	}
 
 	for _, j := range s.repeats.Jobs() {
-		values := share.Values{"path": j.Path, "typed": fault.QuoteForShell(j.Path), "again": formatPinAgain(j)}
-		report := func(kind finding.Kind, cause string) {
-			findings = append(findings, kind.About(share.Escape(j.Path)).Because(finding.Cause{Text: cause}).Report(values))
-		}
+		findings = append(findings, s.examineRepeat(j)...)
+	}
+	return findings
+}
 
-		if j.IsUnpinned {
-			report(finding.RepeatUnpinned, "")
-			continue
-		}
-		if j.IsOverdue(time.Now()) {
-			report(finding.RepeatOverdue, s.explainOverdue(j))
-		}
-		for _, text := range j.Warnings {
-			report(finding.RepeatWarned, text)
-		}
+// examineRepeat returns the worst finding first.
+func (s *Server) examineRepeat(j repeating.Job) (findings []api.Finding) {
+	values := share.Values{"path": j.Path, "typed": fault.QuoteForShell(j.Path), "again": formatPinAgain(j)}
+	report := func(kind finding.Kind, cause string) {
+		findings = append(findings, kind.About(share.Escape(j.Path)).Because(finding.Cause{Text: cause}).Report(values))
+	}
+
+	if j.IsUnpinned {
+		report(finding.RepeatUnpinned, "")
+		return findings
+	}
+	if j.IsOverdue(time.Now()) {
+		report(finding.RepeatOverdue, s.explainOverdue(j))
+	}
+	for _, text := range j.Warnings {
+		report(finding.RepeatWarned, text)
 	}
 	return findings
 }

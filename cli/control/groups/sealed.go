@@ -12,6 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/coord/sealed"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -100,13 +101,17 @@ func (s *Server) sealAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 		return nil, cmp.Or(s.cfg.Sealed.Unstage(ctx, staged.Dir), coord.ErrUnchanged)
 	}
 
+	cl := c.Client(g.ID)
+	if req.Replicas == 0 && req.named.Reason == report.NameIsKept && staged.Pinned.ID.IsZero() {
+		req.Replicas = s.findReadableReplicas(ctx, cl, req.named.Name)
+	}
+
 	order := req.makeSealedOrder(staged, out)
 	job, err := s.pinner.BeginPin(ctx, g, order)
 	if err != nil {
 		return nil, explainSealedConflict(err, name)
 	}
 	defer job.Close(ctx)
-	cl := c.Client(g.ID)
 	begun, err := s.completeSealedPin(ctx, cl, staged, owner, encodePinned(g, job.Pinned, nil))
 	if err != nil {
 		return nil, err

@@ -42,6 +42,10 @@ type GroupStatus struct {
 	CanInvite   bool          `json:"can_invite"`            // true: this peer is a member with the role admin
 	CanPin      bool          `json:"can_pin"`               // true: this peer is a member with the role writer
 
+	CanLeave  bool    `json:"can_leave,omitempty"`  // true: this peer is a member; POST /groups/plan has the effects of leaving
+	CanForget bool    `json:"can_forget,omitempty"` // true: this peer is no member any more, so leaving only takes the group off its list
+	Rescue    *Rescue `json:"rescue,omitempty"`     // what to do about a lost majority or lost admins; left out: the group has both
+
 	WarningsKeys []string `json:"warnings_keys,omitempty"` // key of each warning, for programs that show their own messages
 	ProblemKey   string   `json:"problem_key,omitempty"`   // key of Problem, for programs that show their own messages
 
@@ -126,6 +130,7 @@ func (g *GroupStatus) setProblem(err error) {
 func (s *Server) pollGroupStatus(ctx context.Context, g coord.Known) *GroupStatus {
 	line := s.pollMembers(ctx, g)
 	line.Findings = judgeGroup(line, s.findWeakPins(ctx, g, line))
+	line.Rescue = planRescue(line)
 	return line
 }
 
@@ -138,6 +143,7 @@ func (s *Server) pollMembers(ctx context.Context, g coord.Known) *GroupStatus {
 		line.Problem = e.Message
 		line.ProblemKey = e.PlainKey()
 		line.Hint = e.Hint
+		line.CanForget = errors.Is(member.Err(), coord.ErrRemoved)
 		stopped = errors.Is(member.Err(), coord.ErrDiverged)
 		if !stopped {
 			return line
@@ -277,6 +283,7 @@ func (line *GroupStatus) addMembers(members []coord.Member, answered map[coord.P
 		x := GroupMember{Peer: m.Peer, Vote: m.Vote, Waiting: coord.Waiting(members, m), Roles: m.Roles, Up: up, Self: m.Peer == self, Stopped: stopped, DiskFull: own.DiskFull, DiskAway: own.DiskAway, DiskBroken: own.DiskBroken, DiskHangs: own.DiskHangs}
 		x.isOutdated = up && !x.Self && own.IsOutdated()
 		if x.Self {
+			line.CanLeave = true
 			line.CanInvite = m.Roles.Has(coord.RoleAdmin)
 			line.CanPin = m.Roles.Has(coord.RoleWriter) || m.Vote == coord.Voter
 		}

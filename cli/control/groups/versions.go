@@ -33,7 +33,7 @@ type PinVersions struct {
 	// the path from the request; "versions" then has only those in which it has changed, and those that can't be read now
 	Path share.Path `json:"path,omitempty"`
 
-	pin share.Name // as the members know it
+	pins []share.Name // as the members know them; several if sealed and ordinary pins have the name
 }
 
 // PinVersion is a content that a pinned name has or had.
@@ -42,6 +42,7 @@ type PinVersion struct {
 	// can't open it
 	What   string       `json:"what,omitempty"`
 	Date   time.Time    `json:"date"` // time at which the version was pinned
+	Pin    share.Name   `json:"pin"`  // name of its pin in GET /pins; a sealed pin and an ordinary one can have the same name for a reader
 	By     coord.Peer   `json:"by"`   // peer that pinned it
 	ID     content.ID   `json:"id"`
 	Kind   share.Kind   `json:"kind"`
@@ -93,6 +94,9 @@ func (s *Server) listPinVersions(r *http.Request) (PinVersions, error) {
 			versions, err = s.readPinVersions(ctx, g, c.Client(g.ID), unpinned[0].Name)
 		}
 	}
+	if err == nil {
+		versions = s.addNamesakes(ctx, g, c.Client(g.ID), versions)
+	}
 	if errors.Is(err, coord.ErrNotFound) {
 		err = fault.Errorf(fault.NotFound, "%q is not pinned in %s", share.Escape(string(name)), share.Escape(g.Name)).WithHint("p2pshare pins lists what is pinned")
 		err = s.AddLockedHint(ctx, g.Name, fault.Of(err))
@@ -121,7 +125,7 @@ func (s *Server) readPinVersions(ctx context.Context, g coord.Known, cl *coord.C
 	if err != nil {
 		return PinVersions{}, err
 	}
-	result := PinVersions{Group: g.Name, Name: all.List[0].Name, Silent: all.Silent, Outdated: all.Outdated, Stale: all.Stale, pin: pin}
+	result := PinVersions{Group: g.Name, Name: all.List[0].Name, Silent: all.Silent, Outdated: all.Outdated, Stale: all.Stale, pins: []share.Name{pin}}
 	opened := s.openSealedVersions(ctx, g, pin, all.List)
 	for _, v := range all.List {
 		line := PinVersion{Date: time.UnixMilli(v.At).UTC(), By: v.By, ID: v.ID, Kind: share.Kind(v.Kind.String()), Size: v.Size, Damaged: v.Damaged,
@@ -129,17 +133,23 @@ func (s *Server) readPinVersions(ctx context.Context, g coord.Known, cl *coord.C
 		line.Size = report.SizeWithLinks(v.Size, v.ParseOriginal().LinkedSize)
 		line.original = v.ParseOriginal()
 		line.index = v.Index
+		line.Pin = share.Name(v.Name)
 		if line.Sealed != nil {
 			result.Name = string(line.Sealed.Name)
 		}
 		result.Versions = append(result.Versions, line)
 	}
-	for i, v := range result.Versions {
-		if v.Sealed != nil || !sealed.IsSealed(string(pin)) {
-			result.Versions[i].What = share.What{Group: g.Name, Name: share.Name(result.Name), Prefix: shortenID(v.plainID(), result.Versions)}.String()
+	result.nameVersions()
+	return result, nil
+}
+
+// nameVersions sets What in each version that this peer can read.
+func (all PinVersions) nameVersions() {
+	for i, v := range all.Versions {
+		if v.Sealed != nil || !sealed.IsSealed(string(v.Pin)) {
+			all.Versions[i].What = share.What{Group: all.Group, Name: share.Name(all.Name), Prefix: shortenID(v.plainID(), all.Versions)}.String()
 		}
 	}
-	return result, nil
 }
 
 // openSealedVersions returns the versions that this peer can open, by the IDs of their sealed directories.

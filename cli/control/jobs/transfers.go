@@ -77,6 +77,9 @@ type GetRequest struct {
 	Timeout      float64    `json:"timeout_s,omitempty"`     // seconds after which the download is stopped; 0: no limit
 
 	At time.Time `json:"at,omitzero"` // for a pinned name: download its newest complete version of this time or before; left out: now
+
+	// true: "dir" is created, and gets a number if it exists already, so that the download meets no other files
+	NewDir bool `json:"new_dir,omitempty"`
 }
 
 // WithPathSplitOff moves the end of What to Path if it is a path in a directory; see api.SplitOffPath.
@@ -205,9 +208,11 @@ func (s *Server) serveDownloadRequest(
 		return nil, err
 	}
 
-	if err := s.cfg.Folder.Make(req.Dir); err != nil {
+	req, err = s.makeDir(req)
+	if err != nil {
 		return nil, err
 	}
+	options.Dir = req.Dir
 	api.DescribeTask(r.Context(), "downloading "+share.Escape(req.What), !req.Stream)
 	options.Path = m.Inside
 	t := &transfer{req: req.withMeaning(m), what: m.What}

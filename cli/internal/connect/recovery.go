@@ -12,7 +12,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 	ma "github.com/multiformats/go-multiaddr"
 
-	"github.com/p2pshare/p2pshare/cli/control/groups"
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/config"
@@ -117,8 +116,8 @@ func (r Recovery) adaptSettings(s config.Settings, home string) *config.Settings
 }
 
 func (r Recovery) followAndRestore(ctx context.Context, use *Session, link coord.Link, dir string) error {
-	k, err := use.Own.Coord.Follow(ctx, groups.AddPeers(ctx, use.Own.Node, link, use.Settings.Peers), "")
-	if refused, ok := errors.AsType[*coord.RefusedError](err); ok && refused.Why == coord.RefusedStranger {
+	k, err := use.followAnyMember(ctx, link)
+	if isRefusedAsStranger(err) {
 		return fault.Errorf(fault.Refused, "the recovery phrase has no permission to read the group %q", share.Escape(link.Name)).
 			WithHint("ask an admin of the group to run p2pshare group grant %s reader", use.Own.Node.ID()).WithKey("restore.not_allowed", nil)
 	}
@@ -126,7 +125,7 @@ func (r Recovery) followAndRestore(ctx context.Context, use *Session, link coord
 		return fault.Errorf(fault.Refused, "a member of %q %s", share.Escape(link.Name), mismatch).WithHint("%s", fault.Of(mismatch).Hint)
 	}
 	if errors.Is(err, coord.ErrUnreachable) {
-		return fault.Of(err).WithHint("start a member of %q; if they have been replaced or have new addresses, name one with --peer ADDRESS, or give a new link, which p2pshare group link prints there", share.Escape(link.Name)).
+		return fault.Of(err).WithHint("start a member of %q on this network; name one that is elsewhere with --peer ADDRESS, or give a new link, which p2pshare group link prints there", share.Escape(link.Name)).
 			AddHint("if the members use a bootstrap peer or a closed network, first type its line here; p2pshare bootstrap --line prints it there")
 	}
 	if err == nil && r.Dir != "" {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/groups"
+	"github.com/p2pshare/p2pshare/cli/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/console"
 	"github.com/p2pshare/p2pshare/coord"
@@ -38,7 +39,7 @@ func (st settingsStore) restoreSealed(ctx context.Context, req groups.SealedRest
 			restore.Report(unopened)
 		}
 		for _, p := range all {
-			done, err := use.Get(ctx, RequestSealed(p, dir, req.At), nil, send)
+			done, err := use.getBeside(ctx, RequestSealed(p, dir, req.At), send)
 			switch {
 			case ctx.Err() != nil:
 				return ctx.Err()
@@ -56,4 +57,21 @@ func (st settingsStore) restoreSealed(ctx context.Context, req groups.SealedRest
 		err = fault.Errorf(fault.NotFound, "this recovery phrase opens no pin of that name").WithKey("restore.other_phrase", nil)
 	}
 	return failed, err
+}
+
+// getBeside continues an interrupted restore. If other content is in the way, it saves under a numbered name, because the web
+// interface can't ask for another folder without the phrase.
+func (use *Session) getBeside(ctx context.Context, req jobs.GetRequest, send func(api.Event)) (*api.Done, error) {
+	done, err := use.Get(ctx, req, nil, send)
+	switch {
+	case err != nil:
+		req.Target = fault.Of(err).Beside
+	case done.Edited.Count > 0:
+		req.Target = share.FreeBeside(done.Path)
+	}
+
+	if req.Target == "" {
+		return done, err
+	}
+	return use.Get(ctx, req, nil, send)
 }

@@ -136,6 +136,7 @@ func TestRepeatedPinSaysWhyItHasMadeNoCopy(t *testing.T) {
 		r.must(os.Rename(r.path, r.path+".away"))
 		r.skipDays(0, r.nas, r.ann)
 		r.expectProblem("it is gone")
+		r.expect(r.ann, exitDone, "pins --json", `"repeat":.*"group.repeat_overdue"`)
 		r.must(os.Mkdir(r.path, 0o755))
 		time.Sleep(2 * time.Minute)
 		r.expectProblem("repeated pin .*: .*(empty|no files)")

@@ -13,9 +13,10 @@ import { choosePin, pin, unpin } from './pins.js'
 import { showVersions } from './pinversions.js'
 import { isShown } from './places.js'
 import { askToRestore } from './recovery.js'
+import { makeRescue } from './rescue.js'
 import { ago, dayAndClock, setAlias, size, span, visible, who } from './text.js'
 import * as library from './library.js'
-import { saidIn } from './words.js'
+import { said, saidIn } from './words.js'
 
 let groups = []
 const pinned = new Map() // pins by group ID
@@ -55,7 +56,7 @@ function makeForms() {
     show(t.groupMade(visible(made.group)), h('p', {}, t.recoveryKey),
       h('p', { class: 'mono token' }, key),
       h('p', { class: 'row' }, copier(key, t.keyCopied, t.copyKey),
-        Object.assign(button(t.nextInvite, '', () => invite({ group: made.group })), { className: 'main' })))
+        Object.assign(button(t.nextInvite, '', () => invite(made)), { className: 'main' })))
   }) }, h('label', { class: 'grow' }, t.newGroupName, h('input', { name: 'group', required: true, autocomplete: 'off', placeholder: t.groupExample })),
     h('button', { class: 'main' }, t.create))
   const join = h('form', { class: 'row', onsubmit: act(async event => {
@@ -73,28 +74,29 @@ function makeGroup(g) {
   const name = h('h2')
   const meta = h('p', { class: 'meta' })
   const wrong = h('p', { class: 'bad' })
+  const rescue = makeRescue()
   const members = h('ul', { class: 'list', 'aria-label': t.membersOf(visible(g.group)) })
   const pins = h('ul', { class: 'list', 'aria-label': t.copiesOf(visible(g.group)) })
   const sealed = h('input', { type: 'checkbox', name: 'sealed', checked: true })
-  const choose = button(t.keepCopiesDots, '', () => choosePin(g.group, sealed.checked))
+  const choose = button(t.keepCopiesDots, '', () => choosePin(g, sealed.checked))
   choose.className = 'main'
   const byName = h('form', { class: 'row', onsubmit: act(async event => {
     const field = event.target.elements.what
-    if (await pin({ what: field.value.trim(), group: g.group }, visible(field.value))) field.value = ''
+    if (await pin(g, { what: field.value.trim() }, visible(field.value))) field.value = ''
   }) }, h('label', { class: 'grow' }, t.keepCopiesOf, h('input', { name: 'what', required: true, list: names.id, autocomplete: 'off', spellcheck: 'false' })),
   h('button', {}, t.keepCopies))
   const form = h('div', { class: 'card' }, h('div', { class: 'row' }, choose, h('label', { class: 'check' }, sealed, t.sealIt)),
     h('details', {}, h('summary', {}, t.copiesByName), byName))
   const inviting = button(t.invite, t.inviteInto(visible(g.group)), () => invite(g))
-  const leaving = button(t.leaveDots, t.onThing(t.leave, visible(g.group)), () => askToLeave(g.group, g.members.find(m => m.self).peer))
-  const forgetting = button(t.forgetGroup, t.onThing(t.forgetGroup, visible(g.group)), () => forget(g.group))
+  const leaving = button(t.leaveDots, t.onThing(t.leave, visible(g.group)), () => askToLeave(g, g.members.find(m => m.self).peer))
+  const forgetting = button(t.forgetGroup, t.onThing(t.forgetGroup, visible(g.group)), () => forget(g.id))
   const more = h('p', { class: 'quiet' })
   const lists = h('div', {}, h('h3', { class: 'part' }, t.keptCopies), h('div', {}, pins), more, h('h3', { class: 'part' }, t.members), members)
   const draw = () => pages(pins, pinned.get(g.id)?.pins ?? [], p => [p.id, p.name, p.sealed?.name].join(' '), p => makePin(() => g, p),
     pinned.has(g.id) ? t.noCopies : t.askingGroup, draw, 50)
   return {
     element: h('div', {}, h('div', { class: 'item' }, h('div', { class: 'text' }, name, meta), h('div', { class: 'acts' }, inviting, leaving, forgetting)),
-      wrong, form, lists),
+      wrong, rescue.element, form, lists),
     update(now) {
       g = now
       setText(name, '@' + visible(g.group) + (g.follows ? t.followed : ''))
@@ -105,9 +107,10 @@ function makeGroup(g) {
       wrong.className = g.findings?.some(f => f.state === 'fail') ? 'bad' : 'warn'
       form.hidden = !g.can_pin
       inviting.hidden = !g.can_invite
-      leaving.hidden = !g.members.some(m => m.self) || g.members.length === 1 // a group refuses to lose its last member
+      leaving.hidden = !g.can_leave
+      rescue.update(g.rescue)
 
-      const isFormerMember = g.problem_key === 'group_removed'
+      const isFormerMember = !!g.can_forget
       forgetting.hidden = !isFormerMember
       meta.hidden = isFormerMember
       lists.hidden = isFormerMember
@@ -137,11 +140,11 @@ function makeMember(group, m) {
   const state = h('span', { class: 'tag' })
   const meta = h('p', { class: 'meta' })
   const notes = h('p', { class: 'meta' })
-  const grant = () => post('groups/grant', { group: group().group, peer: m.peer, role: 'admin' })
+  const grant = () => post('groups/grant', { group: group().id, peer: m.peer, role: 'admin' })
   const promote = button(t.makeAdmin, '', () => ask(t.makeAdminAsk(who(m.peer)), t.makeAdminMeans, t.makeAdmin, grant))
   promote.className = 'plain'
-  const remove = button(t.removeDots, '', () => askToRemove(group().group, m.peer))
-  const resume = button(t.storeAgain, '', () => storeAgain(group().group))
+  const remove = button(t.removeDots, '', () => askToRemove(group(), m.peer))
+  const resume = button(t.storeAgain, '', () => storeAgain(group().id))
   resume.hidden = true
   return {
     element: h('li', { class: 'item' }, avatar(m.peer), h('div', { class: 'text' }, h('h3', {}, name, state), meta, notes),
@@ -152,7 +155,7 @@ function makeMember(group, m) {
       promote.setAttribute('aria-label', t.onThing(t.makeAdmin, who(m.peer)))
       remove.hidden = !group().can_invite || !!m.self
       remove.setAttribute('aria-label', t.onThing(t.remove, who(m.peer)))
-      if (m.self) offerToStoreAgain(resume, group().group, m)
+      if (m.self) offerToStoreAgain(resume, group().id, m)
 
       setText(name, m.self ? t.thisDevice(who(m.peer)) : who(m.peer))
       setText(state, m.up ? t.online : t.offline)
@@ -178,7 +181,7 @@ async function offerToStoreAgain(resume, group, self) {
   if (resume.dataset.roles === self.roles) resume.hidden = !hasStopped
 }
 
-const healths = { ok: 'ok', copying: '', degraded: 'warn', lost: 'bad', 'no room': 'warn' }
+const healths = { ok: 'ok', copying: '', degraded: 'warn', lost: 'bad', 'no room': 'warn', unknown: '' }
 
 const sealedName = /^sealed-[a-z2-7]{26}(?=\.|$)/
 
@@ -186,36 +189,54 @@ const sealedName = /^sealed-[a-z2-7]{26}(?=\.|$)/
 function makePin(group, p) {
   const g = group()
   const secret = !!p.sealed || sealedName.test(p.name)
-  const suffix = secret ? visible(p.name.replace(sealedName, '')) : '' // of a version that is kept under a second name
-  const title = (secret && !p.sealed ? t.sealedBy(who(p.by)) : visible(p.sealed?.name ?? p.name) || p.id.slice(0, 15)) + suffix
+  const title = nameRow(p)
   const mine = g.members.some(m => m.self && m.peer === p.by)
   const health = h('span', { class: 'tag' })
   const meta = h('p', { class: 'meta' })
+  const wrong = h('p')
   const bar = h('progress', { max: 1, 'aria-label': t.copiesOfThing(title) })
   const copies = h('ul', { class: 'copies', 'aria-label': t.copies })
   const inviting = button(t.invite, t.inviteForCopy(title), () => invite(g))
-  const stop = button(t.stopCopies, t.stopCopiesOf(title), () => unpin({ what: p.name || p.id, literal: !!p.name, group: g.group }, title))
+  const stop = button(t.stopCopies, t.stopCopiesOf(title), () => unpin(g.id, p, title))
   stop.className = 'plain'
-  const restore = p.name && button(t.restoreDots, t.onThing(t.restoreVersion, title), () => showVersions(g.group, p.name, title))
+  const restore = p.name && button(t.restoreDots, t.onThing(t.restoreVersion, title), () => showVersions(g.id, p.name, title))
   return {
     element: h('li', {}, h('div', { class: 'item' }, thumbnail({ name: title, kind: p.sealed?.kind ?? p.kind }),
-      h('div', { class: 'text' }, h('h3', {}, h('bdi', {}, title), health), bar, meta, copies),
+      h('div', { class: 'text' }, h('h3', {}, h('bdi', {}, title), health), bar, meta, wrong, copies),
       h('div', { class: 'acts' }, inviting, !secret && opener(p, title), restore,
         p.kind === 'dir' && p.name && !secret && !mine && follower(p.name, () => '@' + g.group), stop))),
     update(now) {
       p = now
+      const findings = p.repeat?.findings ?? [] // the worst comes first
+      const look = findings[0]?.state === 'fail' ? 'bad' : 'warn'
+      setText(wrong, findings.map(said).join(' '))
+      wrong.className = look
+      wrong.hidden = !findings.length
+
       const unconfirmed = p.health === 'ok' && group().stale
-      setText(health, unconfirmed ? t.notCurrent : t.health[p.health] ?? p.state)
-      health.className = 'tag ' + (unconfirmed ? 'warn' : healths[p.health] ?? 'warn')
+      const repeatsBadly = p.health === 'ok' && findings.length > 0
+      setText(health, repeatsBadly ? t.repeatsBadly : unconfirmed ? t.notCurrent : t.health[p.health] ?? p.state)
+      health.className = 'tag ' + (repeatsBadly ? look : unconfirmed ? 'warn' : healths[p.health] ?? 'warn')
       bar.hidden = p.health !== 'copying' || !p.total
       if (p.total) bar.value = p.done / p.total
-      setText(meta, [p.date && dayAndClock(p.date), size(p.size), secret ? t.isSealed : t.isReadable, p.has_gaps && t.hasGaps, t.copiesReady(p.verified, p.wanted), p.eta_s ? t.left(span(p.eta_s)) : '', need(p), ...describeRepeat(p.repeat)].filter(Boolean).join(' · '))
-      inviting.hidden = !p.lack || p.health === 'ok' || !group().can_invite
+      setText(meta, [p.date && dayAndClock(p.date), size(p.size), secret ? t.isSealed : t.isReadable, p.has_gaps && t.hasGaps, t.copiesReady(p.verified, p.wanted), p.eta_s ? t.left(span(p.eta_s)) : '', p.needs_remedy && saidIn(p, 'remedy'), ...describeRepeat(p.repeat)].filter(Boolean).join(' · '))
+      inviting.hidden = !p.needs_member || !group().can_invite
       stop.hidden = !group().can_pin
       const all = [...(p.copies ?? []).map(c => ({ ...c, there: true })), ...(p.absent ?? []).map(peer => ({ peer }))]
       keyed(copies, all, c => c.peer + ' ' + !!c.there, makeCopy)
     },
   }
+}
+
+/**
+ * nameRow returns the title of a pin. An encrypted one that this computer can't open keeps the suffix of a second name.
+ * @param {{ id: string, name: string, by: string, sealed?: { name: string } }} p
+ * @returns {string}
+ */
+function nameRow(p) {
+  if (p.sealed) return visible(p.sealed.name)
+  if (sealedName.test(p.name)) return t.sealedBy(who(p.by)) + visible(p.name.replace(sealedName, ''))
+  return visible(p.name) || p.id.slice(0, 15)
 }
 
 /**
@@ -226,12 +247,6 @@ function makePin(group, p) {
 function describeRepeat(repeat) {
   if (!repeat) return []
   return [t.repeatedEvery(span(repeat.every_s)), repeat.safe_at ? t.foundElsewhere(ago(repeat.safe_at)) : t.notFoundElsewhere]
-}
-
-// need describes what the user can do if a pin has too few copies.
-function need(p) {
-  if (p.lack === 'members' && p.wanted > p.verified) return t.inviteMore(p.wanted - p.verified)
-  return p.health === 'ok' ? '' : saidIn(p, 'remedy')
 }
 
 function makeCopy(c) {

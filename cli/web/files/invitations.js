@@ -14,13 +14,13 @@ const defaultRole = 'voter' // as in the terminal
 
 /**
  * invite asks which device to invite, and in which role.
- * @param {{group: string, members?: {peer: string}[]}} group
+ * @param {{id: string, group: string, members?: {peer: string}[]}} group
  * @returns {Promise<void>}
  */
-export async function invite({ group, members = [] }) {
+export async function invite({ id, group, members = [] }) {
   const roles = h('fieldset', {}, h('legend', {}, t.theyMay), Object.entries(t.roles).map(([value, text]) =>
     h('label', { class: 'check' }, h('input', { type: 'radio', name: 'role', value, checked: value === defaultRole }), text)))
-  const makeToken = async () => (await post('groups/invite', { group, role: roles.querySelector(':checked').value, ttl_s: validFor })).token
+  const makeToken = async () => (await post('groups/invite', { group: id, role: roles.querySelector(':checked').value, ttl_s: validFor })).token
   const others = devices().filter(device => !members.some(member => member.peer === device.peer))
   const circles = others.length > 0 && [h('p', {}, t.pressToInvite), h('div', { class: 'circles' }, others.map(device => makeInviter(device, makeToken)))]
   const wantsText = ask(t.inviteInto('@' + visible(group)), h('div', {}, roles, circles), t.makeInvitation)

@@ -11,15 +11,17 @@ import { size, visible, who } from './text.js'
 
 /** @typedef {{ contents: number, short: number }} Draining the copies that are not moved yet; no member can take the short ones */
 
+/** @typedef {{ id: string, group: string }} Group requests send its ID, because a former group may have the same name */
+
 /**
  * askToLeave asks, moves this computer's copies to the other members, and leaves. If it does not leave, it stores copies as before.
- * @param {string} group
+ * @param {Group} g
  * @param {string} self the ID of this computer
  * @returns {Promise<void>}
  */
-export async function askToLeave(group, self) {
-  const title = t.leaveAsk(visible(group))
-  const plan = await post('groups/plan', { group, op: 'leave' })
+export async function askToLeave(g, self) {
+  const title = t.leaveAsk(visible(g.group))
+  const plan = await post('groups/plan', { group: g.id, op: 'leave' })
   if (plan.leaves_no_admin) return show(title, h('p', {}, t.onlyAdminStays))
 
   const force = !!plan.unsafe && (!plan.last_copies || !!plan.ends_group) // moving the last copies may remove the risk
@@ -28,60 +30,60 @@ export async function askToLeave(group, self) {
   const answer = force ? askAboutRisk(title, means, t.leaveAnyway) : ask(title, means, t.leave)
   if (!await answer) return
 
-  const hadStopped = await hasStoppedStoring(group, self)
+  const hadStopped = await hasStoppedStoring(g.id, self)
   let left
   try {
-    left = await leaveOrAskAgain(group, force)
+    left = await (plan.ends_group ? post('groups/leave', { group: g.id, force }) : leaveOrAskAgain(g, force))
   } finally {
     $('dialog').close()
-    if (!left && !hadStopped) await storeAgain(group)
+    if (!left && !hadStopped) await storeAgain(g.id)
   }
   if (!left) return
 
-  tell(t.leftGroup(visible(group), left.copies_here ?? 0, size(left.copies_here_bytes ?? 0)))
+  tell(t.leftGroup(visible(g.group), left.copies_here ?? 0, size(left.copies_here_bytes ?? 0)))
 }
 
 /**
  * leaveOrAskAgain offers to leave in spite of a refusal. It returns nothing if the user stays.
- * @param {string} group
+ * @param {Group} g
  * @param {boolean} force
  * @returns {Promise<Leftovers | undefined>}
  */
-async function leaveOrAskAgain(group, force) {
+async function leaveOrAskAgain(g, force) {
   try {
-    return await drainAndLeave(group, force)
+    return await drainAndLeave(g, force)
   } catch (error) {
     const canForce = error.reason === 'refused' && !error.kind && !force
     if (!canForce) throw error
 
-    const plan = await post('groups/plan', { group, op: 'leave' })
+    const plan = await post('groups/plan', { group: g.id, op: 'leave' })
     const risks = describeRisks({ ...plan, unsafe: error.message }, t.lastCopiesHere)
-    const insists = await askAboutRisk(t.notLeft(visible(group)), risks, t.leaveAnyway, undefined, t.stayInGroup)
-    if (insists) return drainAndLeave(group, true)
+    const insists = await askAboutRisk(t.notLeft(visible(g.group)), risks, t.leaveAnyway, undefined, t.stayInGroup)
+    if (insists) return drainAndLeave(g, true)
   }
 }
 
 /**
  * drainAndLeave shows the progress in the dialog. Closing the dialog stops it with an AbortError.
- * @param {string} group
+ * @param {Group} g
  * @param {boolean} force
  * @returns {Promise<Leftovers>}
  */
-async function drainAndLeave(group, force) {
+async function drainAndLeave(g, force) {
   const stop = new AbortController()
   const state = h('p', { role: 'status' }, t.checkingCopies)
   const stay = button(t.stayInGroup, '', () => $('dialog').close())
-  openDialog(t.leavingGroup(visible(group)), state, h('p', { class: 'quiet' }, t.leavingNeeds), h('p', { class: 'end' }, stay))
+  openDialog(t.leavingGroup(visible(g.group)), state, h('p', { class: 'quiet' }, t.leavingNeeds), h('p', { class: 'end' }, stay))
     .then(() => stop.abort())
 
   try {
-    return await post('groups/leave', { group, force, drain: true }, line => {
+    return await post('groups/leave', { group: g.id, force, drain: true }, line => {
       if (line.event === 'draining') setText(state, describeDraining(line))
     }, stop.signal)
   } catch (error) {
     if (error.reason !== 'no_space') throw error
     // Copies for which no member has room stay behind. This request refuses to take away a last copy.
-    return post('groups/leave', { group }, undefined, stop.signal)
+    return post('groups/leave', { group: g.id }, undefined, stop.signal)
   }
 }
 
@@ -90,18 +92,18 @@ const describeDraining = ({ contents, short }) => contents > short ? t.copiesToM
 
 /**
  * askToRemove asks with the risks of the removal, if it has any, and then removes a member.
- * @param {string} group
+ * @param {Group} g
  * @param {string} peer
  * @returns {Promise<void>}
  */
-export async function askToRemove(group, peer) {
+export async function askToRemove(g, peer) {
   const name = who(peer)
-  const plan = await post('groups/plan', { group, op: 'remove', peer })
+  const plan = await post('groups/plan', { group: g.id, op: 'remove', peer })
   const force = !!plan.unsafe
 
-  const title = t.removeMemberAsk(name, visible(group))
+  const title = t.removeMemberAsk(name, visible(g.group))
   const means = h('div', {}, h('p', {}, t.removeMemberMeans), force && describeRisks(plan, t.lastCopiesThere))
-  const remove = () => post('groups/remove', { group, peer, force })
+  const remove = () => post('groups/remove', { group: g.id, peer, force })
   const answer = force ? askAboutRisk(title, means, t.removeAnyway, remove) : ask(title, means, t.remove, remove)
   if (await answer) tell(t.memberRemoved(name))
 }

@@ -7,16 +7,16 @@ import { $, ask, copier, h, show, tell } from './dom.js'
 import { working } from './files.js'
 import { t } from './lang.js'
 import { field } from './links.js'
-import { visible, who, whoAll } from './text.js'
+import { among, visible, who, whoAll } from './text.js'
 import { said } from './words.js'
 
 // choosePin lets the user choose a file or folder of this computer, and pins it.
-export async function choosePin(group, sealed) {
+export async function choosePin(g, sealed) {
   const chosen = await browse(t.chooseToCopy, { files: true })
   if (!chosen) return
-  const request = { group, what: chosen.path, path: chosen.path }
-  if (sealed) await pinSealed(request, visible(chosen.name))
-  else await pin(request, visible(chosen.name))
+  const request = { what: chosen.path, path: chosen.path }
+  if (sealed) await pinSealed(g, request, visible(chosen.name))
+  else await pin(g, request, visible(chosen.name))
 }
 
 /** @typedef {{ title: string, means: string, yes: string, change: object }} Question */
@@ -24,12 +24,13 @@ export async function choosePin(group, sealed) {
 /**
  * makeQuestion turns a refusal into a question, with the fields by which the request agrees. Other errors give nothing.
  * @param {{ kind?: string, values?: { peer?: string } }} error
- * @param {{ group: string, replace?: boolean, allow_empty?: boolean, hidden?: boolean }} request
+ * @param {string} group its name
+ * @param {{ replace?: boolean, allow_empty?: boolean, hidden?: boolean }} request
  * @param {string} name
  * @returns {Question | undefined}
  */
-function makeQuestion({ kind, values }, request, name) {
-  const title = t.replaceInGroup(name, visible(request.group))
+function makeQuestion({ kind, values }, group, request, name) {
+  const title = t.replaceInGroup(name, visible(group))
   const isConflict = kind === 'pin_conflict' && !request.replace
   if (isConflict && values?.peer) return { title, means: t.belongsTo(nameOwner(values)) + ' ' + t.takeNameMeans, yes: t.replaceYes, change: { replace: true } }
   if (isConflict) return { title, means: t.replaceInGroupMeans, yes: t.replaceYes, change: { replace: true } }
@@ -43,38 +44,41 @@ const nameOwner = values => values?.peer ? who(values.peer) : t.formerMember
 
 /**
  * sendPinAndAsk repeats a request with the user's answers. It returns nothing if the user cancels.
- * @param {{ group: string }} request
+ * @param {import('./membership.js').Group} g
+ * @param {object} request
  * @param {string} name
  * @returns {Promise<any>}
  */
-async function sendPinAndAsk(request, name) {
+async function sendPinAndAsk(g, request, name) {
   try {
-    return await sendPin(request, name)
+    return await sendPin({ ...request, group: g.id }, name)
   } catch (error) {
-    const question = makeQuestion(error, request, name)
+    const question = makeQuestion(error, g.group, request, name)
     if (!question) throw error
-    if (await ask(question.title, question.means, question.yes)) return sendPinAndAsk({ ...request, ...question.change }, name)
+    if (await ask(question.title, question.means, question.yes)) return sendPinAndAsk(g, { ...request, ...question.change }, name)
   }
 }
 
 /**
  * unpin asks first. Afterwards it names the versions that stay.
- * @param {{ group: string, what: string, literal: boolean }} request
+ * @param {string} group its ID
+ * @param {{ id: string, name: string, repeat?: { path: string } }} p a line of GET /pins
  * @param {string} name
  * @returns {Promise<void>}
  */
-export async function unpin(request, name) {
-  const hasVersions = request.literal && !/\.(kept-|path-|before-loss)/.test(request.what) // a second name has none
-  const means = hasVersions ? t.stopCopiesMeans + ' ' + t.othersVersionsStay : t.stopCopiesMeans
-  if (!await ask(t.stopCopiesAsk(name), means, t.stopCopies)) return
+export async function unpin(group, p, name) {
+  const hasVersions = p.name && !/\.(kept-|path-|before-loss)/.test(p.name) // a second name has none
+  const effects = [t.stopCopiesMeans, hasVersions && t.othersVersionsStay, p.repeat && t.repetitionEnds(among(p.repeat.path))]
+  if (!await ask(t.stopCopiesAsk(name), effects.filter(Boolean).join(' '), t.stopCopies)) return
 
-  const { kept } = await remove('pins', request)
+  const key = p.name ? { what: p.name, literal: true, pin: p.name } : { what: p.id }
+  const { kept } = await remove('pins', { group, ...key })
   tell(kept ? t.versionsStay(name, kept.map(version => visible(version.name)).join(', ')) : t.copiesStopped(name))
 }
 
 // pin pins a file, and returns the answer, or nothing if the user cancels.
-export async function pin(request, name) {
-  const made = await sendPinAndAsk(request, name)
+export async function pin(g, request, name) {
+  const made = await sendPinAndAsk(g, request, name)
   if (!made) return
   const held = made.kept?.filter(version => !version.device && !version.path) ?? []
   const leftOut = made.sealed?.problem_count ?? made.left_out
@@ -105,14 +109,14 @@ function sendPin(request, name) {
   }, stop.signal).then(resolve, reject)).finally(row.end)
 }
 
-async function pinSealed(request, name) {
+async function pinSealed(g, request, name) {
   try {
-    const made = await pin({ ...request, sealed: {} }, name)
+    const made = await pin(g, { ...request, sealed: {} }, name)
     if (made?.first) show(t.yourPhrase, h('p', {}, t.keepGroupLink), field(made.link, t.link))
   } catch (error) {
     if (error.kind !== 'no_sealed_owner') throw error
-    const owner = await askForPhrase(request.group)
-    if (owner) await pin({ ...request, sealed: { owner } }, name)
+    const owner = await askForPhrase(g.id)
+    if (owner) await pin(g, { ...request, sealed: { owner } }, name)
   }
 }
 

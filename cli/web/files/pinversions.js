@@ -13,6 +13,7 @@ import { get } from './transfers.js'
 /**
  * @typedef {object} Version an entry of GET /pins/versions
  * @property {string} [what] the text with which a download gets it; missing if this computer can't open it
+ * @property {string} pin the name of its pin, as the members see it
  * @property {string} kind
  * @property {number} size
  * @property {{ kind: string, size: number }} [sealed] the decrypted file or folder
@@ -26,7 +27,7 @@ import { get } from './transfers.js'
 
 /**
  * showVersions asks the members for the versions of a name, and shows them in the dialog.
- * @param {string} group
+ * @param {string} group its ID
  * @param {string} name
  * @param {string} title
  * @returns {Promise<void>}
@@ -34,7 +35,7 @@ import { get } from './transfers.js'
 export async function showVersions(group, name, title) {
   const found = await one('pins/versions', { group, name })
   show(t.versionsOfPin(title), makePathForm(group, name, found.versions),
-    h('ul', { class: 'inner', 'aria-label': t.versions }, found.versions.map(v => makeVersion(name, found.name, v))),
+    h('ul', { class: 'inner', 'aria-label': t.versions }, found.versions.map(v => makeVersion(group, found.name, v))),
     found.silent && h('p', { class: 'warn' }, t.mayHaveVersions(whoAll(found.silent))),
     found.outdated && h('p', { class: 'warn' }, t.keepsNoVersions(whoAll(found.outdated))),
     h('p', { class: 'quiet' }, t.restoresBeside))
@@ -83,14 +84,14 @@ function makePathVersion(path, v) {
     v.path.what && h('div', { class: 'acts' }, button(t.restoreVersion, label, () => restore(v, { path }))))
 }
 
-/** @type {(pin: string, name: string, v: Version) => HTMLElement} pin is the name that the members see. */
-function makeVersion(pin, name, v) {
+/** @type {(group: string, name: string, v: Version) => HTMLElement} */
+function makeVersion(group, name, v) {
   const date = dayAndClock(v.date)
   const content = v.sealed ?? v
-  const meta = [v.current && t.currentVersion, size(content.size), who(v.by), t.completeCopies(v.copies.length)]
+  const meta = [v.current && t.currentVersion, size(content.size), (v.sealed || !v.what) ? t.isSealed : t.isReadable, who(v.by), t.completeCopies(v.copies.length)]
   const choose = () => showChoice(`${name} · ${date}`, v.what, part => restore(v, { name, ...part }))
   const needsPhrase = !v.what && v.copies.length > 0
-  const unlock = () => askToRestore({ pin, at: v.date, dir: pathIn(here.folder, nameFolder(v.date)) })
+  const unlock = () => askToRestore({ group, pin: v.pin, at: v.date, dir: pathIn(here.folder, nameFolder(v.date)) })
   return h('li', { class: 'item' },
     h('div', { class: 'text' }, h('p', {}, date), h('p', { class: 'meta' }, meta.filter(Boolean).join(' · ')), makeGaps(v.gaps)),
     needsPhrase && h('div', { class: 'acts' }, button(t.restoreWithPhraseDots, t.onThing(t.restoreWithPhrase, date), unlock)),
@@ -100,13 +101,13 @@ function makeVersion(pin, name, v) {
 }
 
 /**
- * restore saves each version in a folder of its own, so that it replaces neither the original nor another version.
+ * restore saves a version in a new folder, so that it meets neither the original nor an earlier restore.
  * @param {Version} v
  * @param {{ name?: string, include?: string[], path?: string }} part
  * @returns {Promise<void>}
  */
 async function restore(v, part) {
-  await get({ what: v.what, ...part, dir: pathIn(here.folder, nameFolder(v.date)) })
+  await get({ what: v.what, ...part, dir: pathIn(here.folder, nameFolder(v.date)), new_dir: true })
   $('dialog').close()
 }
 

@@ -10,7 +10,7 @@ import { said } from './words.js'
 
 /** @typedef {{ event: string, name: string, path: string, size: number, done?: number, total?: number, problem_count?: number, gaps?: object, error?: object }} Line */
 
-/** @typedef {{ dir: string, pin?: string, at?: string }} Selection where to save, and which version of which pin; default: the newest of all */
+/** @typedef {{ dir: string, group?: string, pin?: string, at?: string }} Selection where to save, and which version of which pin; default: the newest of all */
 
 /**
  * askToRestore shows the form. Closing the dialog stops the restore.

@@ -114,10 +114,10 @@ func suggestGroupRemedy(p report.Pin, h report.PinHealth, anyStoresNothing bool)
 			return "", ""
 		}
 		if p.Lack == "members" && p.Storing >= h.Wanted {
-			return "start the members that are offline, or invite another member: p2pshare group invite --role storage", "pin.members"
+			return "start the members that are offline, or invite another member: p2pshare group invite --role storage", "pin.members_offline"
 		}
 		if p.Lack == "members" && anyStoresNothing {
-			return "on a member that stores no copies, run p2pshare group set --no-store=false; or invite another member: p2pshare group invite --role storage", "pin.members"
+			return "on a member that stores no copies, run p2pshare group set --no-store=false; or invite another member: p2pshare group invite --role storage", "pin.members_idle"
 		}
 		if p.Lack == "members" {
 			return "invite another member: p2pshare group invite --role storage", "pin.members"

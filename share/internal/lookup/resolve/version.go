@@ -76,7 +76,8 @@ func needsVersionList(w names.What, newest []report.Indexed, err error) bool {
 func isSelected(w names.What, e report.Indexed) bool {
 	isTooLate := !w.At.IsZero() && e.At.After(w.At)
 	isReplaced := w.Newest && e.IsEarlier
-	return strings.HasPrefix(e.ID.Hex(), w.Prefix) && !isTooLate && !isReplaced
+	lacksID := e.NeedsID && w.Prefix == ""
+	return strings.HasPrefix(e.ID.Hex(), w.Prefix) && !isTooLate && !isReplaced && !lacksID
 }
 
 // pickVersions returns the versions that w selects from all, which has the newest first. A time selects at most one for
