@@ -131,6 +131,7 @@ func (s *Server) pollGroupStatus(ctx context.Context, g coord.Known) *GroupStatu
 	line := s.pollMembers(ctx, g)
 	line.Findings = judgeGroup(line, s.findWeakPins(ctx, g, line))
 	line.Rescue = planRescue(line)
+	line.CanForget = line.ProblemKey == "group_removed"
 	return line
 }
 
@@ -143,7 +144,6 @@ func (s *Server) pollMembers(ctx context.Context, g coord.Known) *GroupStatus {
 		line.Problem = e.Message
 		line.ProblemKey = e.PlainKey()
 		line.Hint = e.Hint
-		line.CanForget = errors.Is(member.Err(), coord.ErrRemoved)
 		stopped = errors.Is(member.Err(), coord.ErrDiverged)
 		if !stopped {
 			return line
