@@ -202,7 +202,7 @@ func (g pageGroup) removeMember(*testing.T) {
 	g.bob.misses("This computer was removed from the group*")
 	g.bob.press("Leave…")
 	g.bob.sees("This computer is the last member*")
-	g.bob.press("Leave anyway")
+	g.bob.press("Leave")
 	g.bob.sees(noGroupText)
 }
 
