@@ -244,8 +244,7 @@ func (g pageGroup) keepAgain(t *testing.T) {
 
 	ann.write(t, 2000, "notes.txt")
 	ann.pressAll("Keep copies of a file or folder…", "Home folder", "notes.txt", "I have kept it safe")
-	ann.sees("To restore files from this group*")
-	ann.press("Close")
+	ann.sees("The group also has copies with this name that members can read.")
 	readable, encrypted := *ann.user, *ann.user
 	readable.within = `^notes\.txt[^]*` + ann.translate("members can read it")
 	encrypted.within = `^notes\.txt[^]*` + ann.translate("encrypted")
