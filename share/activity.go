@@ -24,8 +24,8 @@ const ActivityFile = activity.FileName
 // Activity returns the newest rows of the activity list, the newest first: what this peer has sent, received, uploaded and
 // synced. A limit of 0 returns all rows. It also works without Run.
 //
-// The list keeps 2,000 uploads and 2,000 other transfers, or fewer if they take more than 2 MiB. The rows of synced folders come
-// from the folders' own histories. Replicas, and the data that Readers download, have no rows.
+// The list keeps 2,000 uploads and unanswered offers, and 2,000 other transfers, or fewer if they take more than 2 MiB. The rows of
+// synced folders come from the folders' own histories. Replicas, and the data that Readers download, have no rows.
 func (l *Library) Activity(ctx context.Context, limit int) ([]Activity, error) {
 	return runUntilClose(ctx, l, func(ctx context.Context) ([]Activity, error) {
 		rows, err := l.activity.Rows()
@@ -87,14 +87,14 @@ func (l *Library) ClearActivity() error {
 	})
 }
 
-// RemoveActivity removes the row with this ID from the activity list, and erases its message from the ended offers.
+// RemoveActivity removes the row with this ID from the activity list, and erases the message of its offer if that has ended.
 func (l *Library) RemoveActivity(id string) error {
 	return callIfOpen(l, func() error {
-		text, err := l.activity.Remove(id)
-		if err != nil || text == "" {
+		row, err := l.activity.Remove(id)
+		if err != nil || row.Text == "" {
 			return err
 		}
-		return l.offers.EraseText(text)
+		return l.offers.EraseText(row.Offer, row.Text)
 	})
 }
 

@@ -27,11 +27,17 @@ type slowDownload struct {
 // othersParts belong to other downloads. One is in a directory of the user, whose name Ann also uses.
 var othersParts = []string{".other.p2p-part", "Course/.other.p2p-part"}
 
-func newSlowDownload(t *testing.T) *slowDownload {
+// connectAnnAndBob is newSlowDownload without the limit and the files.
+func connectAnnAndBob(t *testing.T) *slowDownload {
 	d := &slowDownload{T: t, ann: startRunning(t), dir: t.TempDir()}
 	d.bob = startRunning(t, d.ann)
 	d.client = connect(t, d.bob.home)
 	d.check(d.ann.node.Connect(t.Context(), d.bob.node.AddrInfo()))
+	return d
+}
+
+func newSlowDownload(t *testing.T) *slowDownload {
+	d := connectAnnAndBob(t)
 	must(d.client.Limits(t.Context(), LimitsRequest{MaxDown: new(int64(content.GroupSize))}))(t)
 
 	for _, name := range []string{"talk.mp4", "Course/week1/film", "Talks/film"} {

@@ -136,7 +136,10 @@ func (w *household) acceptOntoFullDisk(t *testing.T) {
 	w.bob.press("Choose “{}”")
 	w.bob.sees("Not enough space:*")
 	w.ann.sees("The download has stopped*")
-	w.ann.press("Cancel")
+	w.bob.at("big.iso").press("Save elsewhere…")
+	typePath(w.b, w.bob.path("Documents"))
+	w.ann.at("big.iso").sees("Delivered to {}")
+	lab.CheckSameFile(t, w.ann.path("big.iso"), w.bob.path("Documents", "big.iso"))
 
 	useFolder := func(dir string) {
 		w.bob.turn().Run(`import('/ui/api.js').then(({ post }) => post('settings', { folder: ` + lab.QuoteJS(dir) + ` }))`)

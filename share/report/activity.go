@@ -81,7 +81,7 @@ type ActivityAction string
 
 const (
 	ActivitySend     ActivityAction = "send"     // an offer of this peer, with a row for each receiver
-	ActivityReceive  ActivityAction = "receive"  // an accepted offer, or the files that a browser has sent through a link
+	ActivityReceive  ActivityAction = "receive"  // an offer to this peer, or the files that a browser has sent through a link
 	ActivityDownload ActivityAction = "download" // a download by name, ID or link
 	ActivityUpload   ActivityAction = "upload"   // what one peer or browser has downloaded from one share on one day
 	ActivityFollow   ActivityAction = "follow"   // the updates of a followed directory on one day

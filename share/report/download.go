@@ -41,6 +41,7 @@ type GetOptions = struct {
 	Progress     func(Progress)
 	Resolved     func(names.Name, content.ID)
 	Saving       func(path string)
+	Recorded     func(row string)
 	Note         func(string)
 	NoteMessage  func(Message)
 	Tried        func(Tried)

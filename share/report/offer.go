@@ -38,6 +38,9 @@ type Offer struct {
 	LaterFiles int64 `json:"later_files,omitempty"`
 	// only at the sender: number of files and directories that were taken out of its directories after it was sent
 	MissingPaths int64 `json:"missing_paths,omitempty"`
+	// only at the sender: names of the first 20 items that were deleted, can't be read, or were taken out. They are checked
+	// when a receiver asks for the files.
+	Lacks []names.Name `json:"lacks,omitempty"`
 	// at the receiver: the files that it has saved. At the sender: the files that receivers can get; each of Takers has its own
 	// outcome. Left out: not counted
 	Tally Tally `json:"tally,omitzero"`

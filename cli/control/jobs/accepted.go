@@ -22,13 +22,15 @@ func (s *Server) downloadAcceptedOffers(ctx context.Context, g *errgroup.Group) 
 			if _, asked := s.asked.Load(o.Request); asked || o.State != share.OfferAccepted {
 				continue
 			}
-			if _, active := s.activeOffers.LoadOrStore(o.ID, true); !active {
-				g.Go(func() error {
-					defer s.activeOffers.Delete(o.ID)
-					s.downloadOfferWithRetries(ctx, o, share.TakeOptions{})
-					return nil
-				})
+			if _, active := s.activeOffers.LoadOrStore(o.ID, true); active {
+				s.transfers.redirectOffer(o)
+				continue
 			}
+			g.Go(func() error {
+				defer s.activeOffers.Delete(o.ID)
+				s.downloadOfferWithRetries(ctx, o, share.TakeOptions{})
+				return nil
+			})
 		}
 	}
 	return nil
@@ -45,6 +47,7 @@ func (s *Server) downloadOfferWithRetries(ctx context.Context, o share.Offer, op
 		return err
 	}
 	last, err := s.retryUntilDone(ctx, t, func(ctx context.Context) (share.Got, error) {
+		s.removeParts(s.transfers.enterNextDir(t))           // they are useless now, and may fill their disk
 		if err := s.cfg.Folder.Make(t.req.Dir); err != nil { // the download will fail, but a later attempt may succeed
 			s.cfg.Log.Warn("make the folder for what others send", "dir", t.req.Dir, "err", err)
 		}
@@ -75,7 +78,8 @@ func (s *Server) downloadOfferWithRetries(ctx context.Context, o share.Offer, op
 	return err
 }
 
-// takeOverOffer removes the failed transfer of the same offer, if there is one, and gives its ID and its targets to t.
+// takeOverOffer removes the failed transfer of the same offer, if there is one, and gives its ID, its targets and its pause
+// to t.
 func (ts *transfers) takeOverOffer(t *transfer) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
@@ -84,8 +88,13 @@ func (ts *transfers) takeOverOffer(t *transfer) {
 		return
 	}
 
-	t.id = ts.list[i].id
-	t.targets = slices.Clone(ts.list[i].targets)
+	old := ts.list[i]
+	t.id = old.id
+	t.targets = slices.Clone(old.targets)
+	if old.wasPaused {
+		t.state = TransferPaused
+		t.progress = old.progress
+	}
 	ts.list = slices.Delete(ts.list, i, i+1)
 }
 

@@ -25,6 +25,12 @@ type recordedTransfer struct {
 	Paused  bool       `json:"paused,omitempty"`
 	Request GetRequest `json:"request"`
 
+	// Done and Total are the progress of a paused download, in bytes. Others report theirs when they are resumed.
+	Done  int64 `json:"done,omitempty"`
+	Total int64 `json:"total,omitempty"`
+
+	Row string `json:"row,omitempty"` // see Transfer.Row
+
 	Path string `json:"path,omitempty"` // absolute path where the download is saved; empty: not known yet
 
 	// Targets are the paths at which the download may have partial files. It is nil only in the record of an earlier release.
@@ -46,7 +52,7 @@ func (ts *transfers) listTransfersToSave() []recordedTransfer {
 	list := []recordedTransfer{}
 	for _, t := range ts.list {
 		isUnfinished := (t.isActive() || t.state == TransferFailed) && !t.cancelled
-		isNeeded := t.req.Detached || (t.isKeptOffer && len(t.targets) > 0)
+		isNeeded := t.req.Detached || (t.isKeptOffer && (len(t.targets) > 0 || t.isPaused()))
 		if isUnfinished && isNeeded {
 			list = append(list, t.makeRecord())
 		}
@@ -61,6 +67,14 @@ var errOfferInterrupted = fault.Errorf(fault.Interrupted, "the download was inte
 // The caller holds transfers.mu.
 func (t *transfer) makeRecord() recordedTransfer {
 	r := recordedTransfer{ID: t.id, Request: t.req, Path: t.lastTarget(), Targets: append([]string{}, t.targets...), Offer: t.offer.ID}
+	r.Row = t.row
+	if t.isPaused() {
+		line := t.describeTransfer()
+		r.Paused = true
+		r.Done = line.Done
+		r.Total = line.Total
+	}
+
 	switch {
 	case t.state == TransferFailed:
 		r.Failed = t.failure
@@ -71,8 +85,6 @@ func (t *transfer) makeRecord() recordedTransfer {
 	case t.isKeptOffer: // see takeOverOffer
 		r.Failed = errOfferInterrupted
 		r.Name = t.name
-	default:
-		r.Paused = t.state == TransferPaused
 	}
 	return r
 }
@@ -112,8 +124,10 @@ func (s *Server) resumeRecordedTransfers(ctx context.Context, g *errgroup.Group)
 		t := &transfer{req: r.Request, id: r.ID, state: TransferRunning, hasData: true, targets: r.listTargets()}
 		t.offer.ID = r.Offer
 		t.isKeptOffer = r.Offer != ""
+		t.row = r.Row
 		if r.Paused {
 			t.state = TransferPaused
+			t.progress = share.Progress{Done: r.Done, Total: r.Total}
 		}
 		if r.Failed != nil {
 			s.transfers.restoreFailed(t, r)

@@ -52,7 +52,7 @@ func (s *Server) restartTransfer(ctx context.Context, g *errgroup.Group, req Tra
 	if err != nil {
 		return nil, err
 	}
-	t := &transfer{id: old.id, req: req.AgainRequest.applyTo(old.req)}
+	t := &transfer{id: old.id, req: req.AgainRequest.applyTo(old.req), row: old.row}
 	kept, left := s.transfers.splitTargets(old, t.req)
 	t.targets = kept
 
@@ -113,6 +113,7 @@ func (ts *transfers) restoreFailed(t *transfer, r recordedTransfer) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	t.failure = r.Failed
+	t.wasPaused = r.Paused
 	t.name = r.Name
 	t.content = r.Content
 	t.path = r.Path

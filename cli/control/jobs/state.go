@@ -57,6 +57,9 @@ type transfer struct {
 	tally     share.Tally             // see Transfer.Tally
 	gaps      *share.Gaps             // see Transfer.Gaps
 	asideIn   string                  // see Transfer.SetAsideIn
+	row       string                  // see Transfer.Row
+	wasPaused bool                    // an earlier run has left it paused, and it is listed as failed; see takeOverOffer
+	nextDir   string                  // the directory that the user has chosen for the offer in place of req.Dir
 
 	targets      []string // paths beside or inside which the download may have partial files
 	isAttempting bool     // an attempt is running
@@ -108,6 +111,9 @@ func (ts *transfers) add(t *transfer) error {
 }
 
 func (t *transfer) isActive() bool { return t.state == TransferRunning || t.state == TransferPaused }
+
+// isPaused reports whether t must wait for the user, also in the next run of the peer.
+func (t *transfer) isPaused() bool { return t.state == TransferPaused || t.wasPaused }
 
 // isInBackground reports whether t outlasts a restart of the peer.
 func (t *transfer) isInBackground() bool { return t.req.Detached || t.isKeptOffer }
@@ -291,6 +297,11 @@ func (s *Server) withProgressTracking(t *transfer, o share.GetOptions) share.Get
 		t.name = name
 		t.content = id
 	}
+	o.Recorded = func(row string) {
+		ts.mu.Lock()
+		defer ts.mu.Unlock()
+		t.row = row
+	}
 	o.Saving = func(path string) { s.addTarget(t, path) }
 	return o
 }
@@ -346,6 +357,8 @@ func (t *transfer) describeTransfer() *Transfer {
 		line.SetAsideIn = t.asideIn
 		line.Gaps = t.gaps
 	}
+	line.Row = t.row
+	line.Movable = t.isKeptOffer && t.isActive()
 	line.Tally = t.tally
 	line.Batch = t.req.Batch
 	return line

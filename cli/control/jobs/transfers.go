@@ -165,6 +165,11 @@ type Transfer struct {
 	// while the download has no source: the device that its last attempt could not reach; left out: none is known
 	Awaited peer.ID `json:"awaited,omitempty"`
 
+	// for a download that is not one of an offer: ID of the row in GET /activity for its last attempt; left out: none
+	Row string `json:"row,omitempty"`
+	// for the download of an offer: true: POST /inbox/accept with another dir makes it continue there
+	Movable bool `json:"movable,omitempty"`
+
 	Again bool `json:"again,omitempty"` // true: the transfer has failed, and can be started again
 	// Alternative absolute path to save as. It is set if the download failed because another file already
 	// exists at its path.

@@ -204,7 +204,7 @@ func (s *Server) Lines(offers []share.Offer) []*OfferLine {
 // InboxRequest is the body of POST /inbox/OP, where OP is accept or decline.
 type InboxRequest struct {
 	ID     string `json:"id"`               // ID of the offer, from GET /inbox
-	Dir    string `json:"dir,omitempty"`    // for accept: absolute path of the directory to save in; empty: the configured download directory
+	Dir    string `json:"dir,omitempty"`    // for accept: absolute path of the directory to save in, also for an offer that was accepted before; empty: the directory of that offer, or else the configured one
 	Always bool   `json:"always,omitempty"` // for accept: also accept all later offers of this sender automatically
 	// for accept: download only these files and directories, by their paths in GET /inbox/files; left out: all
 	Only []string `json:"only,omitempty"`
@@ -266,7 +266,8 @@ func (s *Server) changeInbox(r *http.Request, req InboxRequest) (_ api.Event, er
 
 // Accept accepts an offer to this peer, and determines where it is saved.
 func (s *Server) Accept(req InboxRequest) (share.Offer, error) {
-	switch o, ok := s.FindInbox(req.ID); {
+	o, ok := s.FindInbox(req.ID)
+	switch {
 	case !ok:
 		return share.Offer{}, explainUnknownOffer(share.ErrNotFound, req.ID)
 	case o.State == share.OfferEnded:
@@ -275,6 +276,9 @@ func (s *Server) Accept(req InboxRequest) (share.Offer, error) {
 		return share.Offer{}, fault.Errorf(fault.NotFound, "this offer is %s", o.State).WithKey(keyNoOffer, nil)
 	}
 
+	if o.State == share.OfferAccepted { // its download moves only if the user names a directory
+		req.Dir = cmp.Or(req.Dir, o.Dir)
+	}
 	dir := cmp.Or(req.Dir, s.cfg.Folder.Path())
 	if dir == "" {
 		return share.Offer{}, fault.Errorf(fault.Refused, "no folder is set for accepted files").WithHint("name one: folder in config.toml, or --folder DIR").OfKind("no_folder")

@@ -32,9 +32,9 @@ const isOwnTransfer = row => ['send', 'receive', 'download'].includes(row.action
 const isListed = row => isOwnTransfer(row) || row.action === 'upload' && !row.items[0].path
 
 /** @type {(row: Row) => string} */
-const subjectOfRow = row => subjectOf({ offer: row.offer, batch: row.batch, name: row.action === 'download' ? row.items?.[0].name : undefined })
+const subjectOfRow = row => subjectOf({ offer: row.offer, batch: row.batch, row: row.id })
 
-/** @type {(row: Row) => boolean} A complete download of the same name is an earlier transfer. */
+/** @type {(row: Row) => boolean} A complete download of the same file is an earlier transfer. */
 const isStillRunning = row => isRunning(subjectOfRow(row)) && (!!row.offer || !!row.batch || row.outcome !== 'done')
 
 /** @type {(row: Row) => number} */

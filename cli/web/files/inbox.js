@@ -7,6 +7,7 @@ import { one, post } from './api.js'
 import { browseElsewhere } from './browse.js'
 import { devices } from './devices.js'
 import { $, alarm, button, h, keyed, remover, setText, showRemover } from './dom.js'
+import { makeMover } from './elsewhere.js'
 import { makeRowIcon } from './fold.js'
 import { fileIcon, isPicture, isViewable } from './folderview-icon.js'
 import { here } from './here.js'
@@ -123,6 +124,7 @@ function makeNotice(o) {
     files = text
     if (text) draw()
   })
+  const move = makeMover(() => o.id, () => title(o, t.aMessage))
   const decline = button(t.decline, '', () => post('inbox/decline', { id: o.id }))
   const cross = remover(title(o, t.aMessage), async () => {
     if (o.state === 'waiting') await confirmMessage(o)
@@ -133,7 +135,7 @@ function makeNotice(o) {
   const text = !(invites && o.state === 'waiting') && o.text
   return {
     element: h('li', {}, h('div', { class: 'item' }, icon, thumbnails, h('div', { class: 'text' }, h('p', {}, h('strong', {}, from), ' ' + t.sendsYou + ' ', h('bdi', {}, title(o, t.aMessage))), bar, meta, room),
-      h('div', { class: 'acts' }, text && messageCopier(text), accept, decline, menu)), text && messageBox(text), cross),
+      h('div', { class: 'acts' }, text && messageCopier(text), accept, decline, move.element, menu)), text && messageBox(text), cross),
     update(now) {
       o = now
       const asks = o.state === 'waiting' && !isOnlyMessage(o)
@@ -148,6 +150,7 @@ function makeNotice(o) {
       accept.hidden = decline.hidden = !asks
       menu.hidden = !asks || invites
       showRemover(cross, !asks)
+      move.update(load || undefined)
       if (!invites) accept.setAttribute('aria-label', t.acceptThing(title(o, t.aMessage), who(o.from)))
       decline.setAttribute('aria-label', t.declineThing(title(o, t.aMessage), who(o.from)))
     },

@@ -1,10 +1,10 @@
 // Gives each transfer one row in the list of the first page. While a transfer runs, transfers.js or offers.js draws it.
 // When it has ended, the row that the peer has saved takes its place, and activity.js draws that. Both have the same subject.
 
-/** @type {(transfer: {offer?: string, batch?: {id: string}, name?: string}) => string} */
-export function subjectOf({ offer, batch, name }) {
+/** @type {(transfer: {offer?: string, batch?: {id: string}, row?: string}) => string} row is the ID of a download's saved row. */
+export function subjectOf({ offer, batch, row = '' }) {
   if (batch) return 'batch ' + batch.id
-  return offer ? 'offer ' + offer : 'name ' + name
+  return offer ? 'offer ' + offer : 'row ' + row
 }
 
 /** @type {Map<string, number>} the subjects of the saved rows, and how many of their transfers are complete */

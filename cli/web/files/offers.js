@@ -13,7 +13,7 @@ import { makeQRButton } from './qr.js'
 import { describePart, lacksFiles } from './tally.js'
 import { isInvitation, rate, setAlias, size, span, visible, who, whoOrAnother } from './text.js'
 import { describeUses, hasNoLimit, makeLimitLifter } from './uses.js'
-import { saidIn } from './words.js'
+import { said } from './words.js'
 
 let offers = [] // newest first
 let told // whether the list was received before
@@ -166,7 +166,7 @@ function makeRow(o) {
 function listOpenStates(o, taking) {
   const browsing = (o.takers ?? []).filter(taker => taker.browsing && !taker.picked)
   return [
-    o.problem && visible(saidIn(o, 'problem')),
+    o.problem && describeProblem(o),
     describeUnknownEnds(o),
     ...listParts(o),
     o.later_files && t.laterFiles(o.later_files),
@@ -176,6 +176,12 @@ function listOpenStates(o, taking) {
     o.tries && t.wrongCodes(o.tries),
     !o.problem && describeWait(o, taking),
   ].filter(Boolean)
+}
+
+/** @type {(o: {problem: string, problem_key?: string, lacks?: string[]}) => string} */
+function describeProblem({ problem, problem_key, lacks = [] }) {
+  const name = lacks.length > 1 ? t.andMore(lacks[0], lacks.length - 1) : lacks[0]
+  return visible(said({ key: problem_key, message: problem, values: { name } }))
 }
 
 /** @type {(o: any) => string[]} listEndStates is like listOpenStates, for an offer that has ended or was left elsewhere. */

@@ -93,17 +93,18 @@ const sentThings = new Map()
 /** @typedef {{name: string, kind: string, path?: string, gone?: boolean, changed?: boolean}} Item */
 
 /**
- * chooseAgain makes an earlier transfer the draft, in place of the chosen files. It sends nothing. For files that are
- * out of reach, it opens the dialog for choosing them.
+ * chooseAgain adds an earlier transfer to the draft, in place of what its last call has added. It sends nothing. For
+ * files that are out of reach, it opens the dialog for choosing them.
  * @param {{offer?: string, files?: Item[], text?: string}} earlier
  */
-export async function chooseAgain({ offer, files = [], text }) {
-  if (text) $('send-text').value = text
-  chosen = chosen.filter(thing => thing.sending)
+export async function chooseAgain({ offer, files = [], text = '' }) {
+  addEarlierText(text)
+  chosen = chosen.filter(thing => thing.sending || !added.things.includes(thing))
   const earlier = sentThings.get(offer) ?? files
   rereading = Promise.all(earlier.map(findPresentVersion))
   const present = await rereading
-  put(present.filter(Boolean))
+  added.things = present.filter(Boolean)
+  put(added.things)
   $('receivers').querySelector('button').focus()
   const changed = earlier.filter((thing, i) => present[i] && (thing.files ? identify(thing) !== identify(present[i]) : files.some(item => item.changed && item.path === thing.path)))
   const lost = earlier.filter((_, i) => !present[i])
@@ -113,6 +114,17 @@ export async function chooseAgain({ offer, files = [], text }) {
   const opener = $(lost[0].folder || lost[0].kind === 'dir' ? 'choose-send-folder' : 'choose-send-files')
   opener.focus()
   if (opener.id === 'choose-send-files') opener.click() // the dialog for folders would cover the note
+}
+
+/** @type {{things: any[], text: string}} the part of the draft that is from chooseAgain, and not from the user */
+const added = { things: [], text: '' }
+
+/** @param {string} text */
+function addEarlierText(text) {
+  const field = $('send-text')
+  const typed = field.value === added.text ? '' : field.value
+  field.value = [typed, text !== typed && text].filter(Boolean).join('\n')
+  added.text = typed ? '' : field.value
 }
 
 /** @type {Promise<any[]>} resolves when chooseAgain has its files, which the next click must wait for */

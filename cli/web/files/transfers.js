@@ -5,6 +5,7 @@ import { all, post } from './api.js'
 import { makeBatch, mergeDownloads } from './batches.js'
 import { browseElsewhere } from './browse.js'
 import { $, alarm, ask, button, h, keyed, pages, remover, setText, showRemover, tell } from './dom.js'
+import { makeMover, needsOtherFolder } from './elsewhere.js'
 import { makeFold } from './fold.js'
 import { fileIcon, makeName } from './folderview-icon.js'
 import { describeGaps } from './gaps.js'
@@ -121,8 +122,12 @@ let accepted = [] // offers of files to this device
 // offerOf returns the offer of a download, if it is still known.
 const offerOf = one => accepted.find(o => o.id === one.offer)
 
-/** @type {(one: any) => boolean} */
-const wasSentAgain = one => !!one.offer && down.some(other => other.offer && other.what === one.what && +other.id > +one.id)
+/** @type {(one: any) => boolean} wasSentAgain reports whether a later offer of the same sender has the same name and size. */
+function wasSentAgain(one) {
+  const first = offerOf(one)
+  const isSame = offer => offer?.from === first.from && offer.size === first.size
+  return !!first && down.some(other => other.what === one.what && +other.id > +one.id && isSame(offerOf(other)))
+}
 
 const list = runningList(one => ({
   subject: subjectOf(one),
@@ -344,6 +349,7 @@ function makeDown(one) {
     await change('cancel', one.state !== 'done' && { remove: true })
     if (loses) tell(t.nothingLeftOf(title(one)))
   }
+  const move = makeMover(() => one.offer, () => title(one))
   const cancel = button(t.cancel, '', end)
   const cross = remover('', end)
   const again = ways.map(way => {
@@ -355,7 +361,7 @@ function makeDown(one) {
   })
   const element = h('li', {}, h('div', { class: 'item' }, icon,
     h('div', { class: 'text' }, h('h3', {}, name), result, bar, meta, problem, choices),
-    h('div', { class: 'acts' }, look, reveal, pause, again.map(way => way.element), cancel)), picture, cross)
+    h('div', { class: 'acts' }, look, reveal, move.element, pause, again.map(way => way.element), cancel)), picture, cross)
   return {
     element,
     update(now) {
@@ -387,6 +393,7 @@ function makeDown(one) {
       pause.hidden = !live
       setText(pause, one.state === 'paused' ? t.resume : t.pause)
       label(pause, pause.textContent)
+      move.update(one)
       for (const { element, text, fits } of again) {
         element.hidden = !one.again || several || !fits(one, one.error.kind)
         if (element.hidden) continue
@@ -408,9 +415,11 @@ function makeDown(one) {
 
 /**
  * describeTarget returns what Open shows. A folder that is not shared from here may be only a part of its content ID.
- * @param {{ content: string, name: string, path: string, is_dir?: boolean }} one
+ * @param {{ state: string, content: string, name: string, path: string, is_dir?: boolean }} one
  */
-function describeTarget({ content, name, path, is_dir }) {
+function describeTarget({ state, content, name, path, is_dir }) {
+  if (state === 'done' && !is_dir) return { path, name: lastName(path), kind: 'file' } // the user may have edited it
+
   const share = library.at(path)
   return is_dir && share?.id !== content ? { path, name: lastName(path), kind: 'dir' } : { id: content, name, kind: share?.kind }
 }
@@ -427,7 +436,6 @@ async function searchInstead(one) {
 
 // ways lists the buttons for a failed download, with the errors for which they are shown.
 const inTheWay = ['exists', 'in_the_way']
-const elsewhere = ['no_space', 'too_large_for_disk', 'read_only', 'disk_fails', 'not_mounted', 'no_permission', 'no_such_path']
 /** @type {{text: (one: any) => string, fits: (one: any, kind: string) => boolean, how: (one: any) => any, suitsBatch?: boolean}[]} */
 const ways = [{
   text: () => t.searchInstead,
@@ -443,7 +451,7 @@ const ways = [{
   how: async one => await ask(t.replaceAsk(title(one)), t.replaceMeans, t.replaceYes) && { force: true },
 }, {
   text: () => t.saveElsewhere,
-  fits: (one, kind) => elsewhere.includes(kind),
+  fits: (one, kind) => needsOtherFolder(kind),
   how: async one => {
     const dir = await browseElsewhere(title(one))
     return dir && { dir }

@@ -90,6 +90,7 @@ func Open(c Config) (*Office, error) {
 			of.RecordActivity(activity.DescribeSent(o, paths, to))
 		},
 		TextArrived: func(o report.Offer) { of.RecordActivity(activity.DescribeReceived(o, nil, nil)) },
+		Missed:      of.recordMissedOffer,
 	})
 	of.Desk = desk
 	return of, err
@@ -99,6 +100,16 @@ func Open(c Config) (*Office, error) {
 func (of *Office) Run(ctx context.Context) error {
 	of.RemoveFilesOfEndedOffers()
 	return of.Desk.Run(ctx)
+}
+
+// recordMissedOffer leaves out the message of an offer that its sender has taken back.
+func (of *Office) recordMissedOffer(o report.Offer) {
+	if o.State == report.OfferEnded {
+		o.Text = ""
+	}
+	if o.Count > 0 || o.Text != "" {
+		of.RecordActivity(activity.DescribeMissed(o))
+	}
 }
 
 // nameOf returns the name of a peer for messages, with the name that it gives itself on the local network.

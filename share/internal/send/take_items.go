@@ -38,9 +38,17 @@ func (t *offerDownload) downloadAll(ctx context.Context) error {
 		err = ctx.Err()
 	}
 	if err == nil && t.failed != nil && len(t.taken) > 0 {
-		return &report.MissingError{Missing: t.missing, Of: len(t.items), First: t.failed}
+		return t.nameGoneItem(&report.MissingError{Missing: t.missing, Of: len(t.items), First: t.failed})
 	}
-	return cmp.Or(err, t.failed, t.partial)
+	return cmp.Or(err, t.nameGoneItem(t.failed), t.partial)
+}
+
+// nameGoneItem gives err a key with the name of the first missing item, if the sender no longer has that.
+func (t *offerDownload) nameGoneItem(err error) error {
+	if !errors.Is(t.failed, errItemGone) {
+		return err
+	}
+	return report.WithKey(err, "offer.item_gone", report.Values{"name": names.Escape(string(t.failedName))})
 }
 
 // downloadItems downloads the items for which the given function returns true, at most parallel of them at a time.
@@ -70,6 +78,7 @@ func (t *offerDownload) downloadItems(ctx context.Context, parallel int, which f
 				t.missing++
 				if t.failed == nil {
 					t.failed = err
+					t.failedName = item.Name
 				}
 				return nil
 			}

@@ -16,7 +16,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// All fields of Config are required, except Settled and TextArrived.
+// All fields of Config are required, except Settled, TextArrived and Missed.
 type Config struct {
 	Dir    string // directory for the file that stores the offers
 	Node   *node.Node
@@ -49,6 +49,8 @@ type Config struct {
 	// accepted automatically. Both are called before the change is visible, and must not call the Desk.
 	Settled     func(o report.Offer, paths []string, to report.OfferTaker)
 	TextArrived func(report.Offer)
+	// Missed is called in the same way for an offer to this peer that has ended before it was accepted.
+	Missed func(report.Offer)
 }
 
 // Desk manages the offers from and to this peer. Its methods are safe for concurrent use.
@@ -277,7 +279,7 @@ func (d *Desk) applyOfferDeadlines(now time.Time) (expired []*sentOffer, tick <-
 		case !isDeadlinePassed(end, t.clock, now):
 			waits = append(waits, end.Sub(now))
 		default:
-			t.State = report.OfferExpired
+			d.endInboxOffer(t, report.OfferExpired)
 			late = true
 		}
 	}

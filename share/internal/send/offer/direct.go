@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -63,9 +64,29 @@ func (s directOffer) recordAnswer(answer message, err error) {
 	case err != nil:
 		s.setProblem("the receiver can't be reached yet", "offer.unreachable")
 	default:
-		s.setProblem("", "")
+		if key := s.snapshotOffer().ProblemKey; key != keyUnreadable && key != keyWithdrawn { // only the next list of items ends these
+			s.setProblem("", "")
+		}
+		if answer.State == report.OfferAccepted && s.desk.evaluateUnderLock(s.hasIdleReceiver) {
+			answer.State = report.OfferWaiting
+		}
 		s.recordReport(s.To, answer)
 	}
+}
+
+// beginMax is how long a receiver that has accepted an offer may take to begin its download, before it counts as stopped.
+const beginMax = 10 * time.Second
+
+// hasIdleReceiver reports whether the receiver has accepted the offer earlier, and does not download it now. Its answers can't
+// show that, because the offer stays accepted there during a pause, and while its disk is full.
+func (s directOffer) hasIdleReceiver() bool {
+	t := s.findReceiver(s.To)
+	if t == nil || s.Sealed || s.watchers[s.To] > 0 || s.listing > 0 {
+		return false
+	}
+
+	isLate := t.State == report.OfferAccepted && time.Since(t.At) > beginMax && !s.desk.cfg.Giving(s.To)
+	return t.Stopped || t.Unconfirmed || isLate
 }
 
 func (s directOffer) applyReceiverState(t *report.OfferTaker, state report.OfferState) report.OfferState {

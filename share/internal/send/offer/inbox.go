@@ -141,12 +141,21 @@ func (d *Desk) recordWithdrawal(id string, p peer.ID) {
 	d.mu.Lock()
 	c, stored := d.findStoredSealedOffer(id, p)
 	if t := d.store.findInInbox(id, p); !stored && t != nil && t.State.Open() {
-		t.State = report.OfferEnded
+		d.endInboxOffer(t, report.OfferEnded)
 		d.saveOffers()
 	}
 	d.mu.Unlock()
 	if stored {
 		c.finishOffer(report.OfferEnded)
+	}
+}
+
+// endInboxOffer ends an open offer that has not arrived. The caller holds d.mu, and saves the offers.
+func (d *Desk) endInboxOffer(t *inboxOffer, state report.OfferState) {
+	isMissed := t.State == report.OfferWaiting && !t.Seen && !d.cfg.Blocked(t.From)
+	t.State = state
+	if isMissed && d.cfg.Missed != nil {
+		d.cfg.Missed(t.Offer)
 	}
 }
 
@@ -220,7 +229,7 @@ func (d *Desk) Decline(ctx context.Context, id string) error {
 	open := t.State.Open()
 	switch {
 	case open:
-		t.State = report.OfferDeclined
+		d.endInboxOffer(t, report.OfferDeclined)
 	case t.State == report.OfferDeclined:
 		t.Off = true
 	default:

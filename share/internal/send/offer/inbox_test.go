@@ -90,3 +90,24 @@ func TestOfferThatEndsAfterItsLastByteIsDelivered(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyOffersThatWereNeverAcceptedAreMissed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := nodetest.New(t, 2)
+		bob := openDesk(t, nodes[1])
+		var missed []report.Offer
+		bob.cfg.Missed = func(o report.Offer) { missed = append(missed, o) }
+		defer nodetest.Run(t, nodes)()
+		for _, id := range []string{"accepted", "ignored"} {
+			bob.receiveOffer(nodes[0].ID(), newHead(report.Offer{ID: id, Text: "hello", Expires: time.Now().Add(time.Hour)}, ""))
+		}
+		if _, err := bob.Accept("accepted", t.TempDir(), false); err != nil {
+			t.Fatal(err)
+		}
+
+		bob.applyOfferDeadlines(time.Now().Add(2 * acceptedMax))
+		if len(missed) != 1 || missed[0].ID != "ignored" || missed[0].State != report.OfferExpired {
+			t.Errorf("the missed offers are %+v", missed)
+		}
+	})
+}

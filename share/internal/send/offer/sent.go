@@ -64,6 +64,7 @@ type sentOffer struct {
 	arrived int64 // at the holder of a sealed offer: number of bytes that are here
 
 	arriving int // for a request: number of running downloads
+	listing  int // number of receivers that wait for the list of items
 
 	listed map[peer.ID]listSummary // by receiver; see tally.go
 	sent   map[peer.ID]int64       // bytes of files, by receiver; see unconfirmed.go
@@ -368,6 +369,7 @@ func (s *sentOffer) finishOffer(state report.OfferState) error {
 	s.Stored = nil
 	s.Hashing = false
 	s.FileCounts = nil
+	s.Lacks = nil
 	if s.ProblemKey != keyUnwanted {
 		s.Problem = ""
 		s.ProblemKey = ""

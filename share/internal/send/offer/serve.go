@@ -117,7 +117,13 @@ func (s *sentOffer) serveItems(ctx context.Context, stream network.Stream, p pee
 	if s.Hashing {
 		leave = s.addStateWatcher(p)
 	}
+	s.listing++
 	d.mu.Unlock()
+	defer func() {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		s.listing--
+	}()
 	q.State = report.OfferAccepted
 	if q.Browsing {
 		q.State = report.OfferWaiting
@@ -152,6 +158,12 @@ func sendItems(stream network.Stream, items []report.OfferItem) error {
 	return errors.Join(wire.WriteLine(out, message{End: true}), out.Flush())
 }
 
+// These are the keys of the problem that receivers can't get an item.
+const (
+	keyUnreadable = "offer.unreadable"
+	keyWithdrawn  = "offer.withdrawn"
+)
+
 // recordList locks desk.mu, and records the list that p gets. It also records a problem if some items can't be sent any more,
 // so that the sender can put them back.
 func (s *sentOffer) recordList(p peer.ID, items []report.OfferItem) {
@@ -159,14 +171,32 @@ func (s *sentOffer) recordList(p peer.ID, items []report.OfferItem) {
 	key := ""
 	if i := slices.IndexFunc(items, lacksID); i >= 0 && !s.Sealed {
 		problem = names.Escape(string(items[i].Name)) + " can't be read any more, so the receiver does not get it: put it back, and the receiver can try again"
-		key = "offer.unreadable"
+		key = keyUnreadable
 		if slices.Contains(s.snapshotOffer().Withdrawn, i) {
 			problem = "the receiver does not get " + names.Escape(string(items[i].Name)) + ", because you have stopped sharing it"
-			key = "offer.withdrawn"
+			key = keyWithdrawn
 		}
 	}
+	s.recordLacks(items)
 	s.setProblem(problem, key)
 	s.putList(p, listSummary{size: SumSizes(items), tally: CountFiles(items...), lacksItem: problem != ""})
+}
+
+// recordLacks locks desk.mu, and sets Offer.Lacks.
+func (s *sentOffer) recordLacks(items []report.OfferItem) {
+	var lacks []names.Name
+	for _, item := range items {
+		if lacksID(item) && len(lacks) < report.OfferItemsShown {
+			lacks = append(lacks, item.Name)
+		}
+	}
+
+	s.desk.mu.Lock()
+	defer s.desk.mu.Unlock()
+	if s.isOpen() && !s.Sealed && !slices.Equal(s.Lacks, lacks) {
+		s.Lacks = lacks
+		s.desk.saveOffers()
+	}
 }
 
 func lacksID(item report.OfferItem) bool { return item.ID.IsZero() }

@@ -61,27 +61,27 @@ func (s *sentOffer) reportEnd(state report.OfferState) {
 // EraseEndedTexts erases the messages of ended offers. It keeps a received message unless the user has accepted or declined
 // its offer, because it may be unread.
 func (d *Desk) EraseEndedTexts() error {
-	return d.eraseTexts(func(_ string, isRead bool) bool { return isRead })
+	return d.eraseTexts(func(_ report.Offer, isRead bool) bool { return isRead })
 }
 
-// EraseText erases one message from all ended offers.
-func (d *Desk) EraseText(message string) error {
-	return d.eraseTexts(func(text string, _ bool) bool { return text == message })
+// EraseText erases a message from the ended offer with this ID. Rows of earlier releases lack the ID, so an empty one means any offer.
+func (d *Desk) EraseText(id, message string) error {
+	return d.eraseTexts(func(o report.Offer, _ bool) bool { return o.Text == message && (o.ID == id || id == "") })
 }
 
 // eraseTexts removes a sealed offer without files as a whole, because it would look like one that is stored for another peer.
-func (d *Desk) eraseTexts(isMeant func(text string, isRead bool) bool) error {
+func (d *Desk) eraseTexts(isMeant func(o report.Offer, isRead bool) bool) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.store.Sent = slices.DeleteFunc(d.store.Sent, func(s *sentOffer) bool {
-		if s.Text == "" || s.canBeReceived() || !isMeant(s.Text, true) {
+		if s.Text == "" || s.canBeReceived() || !isMeant(s.Offer, true) {
 			return false
 		}
 		s.Text = ""
 		return s.Sealed && len(s.Items) == 0 && !s.Untold
 	})
 	d.store.Inbox = slices.DeleteFunc(d.store.Inbox, func(t *inboxOffer) bool {
-		if t.State.Open() || !isMeant(t.Text, t.Seen || t.State == report.OfferDeclined) {
+		if t.State.Open() || !isMeant(t.Offer, t.Seen || t.State == report.OfferDeclined) {
 			return false
 		}
 		t.Text = ""

@@ -23,7 +23,7 @@ const FileName = "activity.jsonl"
 
 const (
 	version = 1
-	// rowsMax and rowBytesMax apply to uploads and to all other rows separately, so that strangers who download a public share
+	// rowsMax and rowBytesMax apply separately to the rows that strangers can cause (see isUnasked), so that these
 	// can't displace what the user has sent and received.
 	rowsMax     = 2000
 	rowBytesMax = 2 << 20
@@ -211,11 +211,11 @@ func (n *line) addEarlier(old *line) {
 
 // selectNewest returns the rows that are within the limits, the last one first.
 func selectNewest(lines []line) (rows []report.Activity) {
-	var uploads, others struct{ rows, bytes int }
+	var unasked, others struct{ rows, bytes int }
 	for _, next := range slices.Backward(lines) {
 		used := &others
-		if next.Action == report.ActivityUpload {
-			used = &uploads
+		if isUnasked(next.Activity) {
+			used = &unasked
 		}
 		used.rows++
 		used.bytes += next.length

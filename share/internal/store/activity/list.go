@@ -154,26 +154,26 @@ func (l *List) Clear() error {
 	return errors.Join(l.removeDamagedCopies(), l.replaceFile(l.newClearedHeader(), nil))
 }
 
-// Remove deletes one row or the rows of one batch, and returns the message. The row of a synced folder returns with the next change.
-func (l *List) Remove(id string) (text string, _ error) {
+// Remove deletes one row or the rows of one batch, and returns the first one. The row of a synced folder returns with the next change.
+func (l *List) Remove(id string) (removed report.Activity, _ error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	defer l.revision.Add(1)
 	rows, err := l.loadRows()
 	if err != nil {
-		return "", err
+		return removed, err
 	}
 	h := l.header
 	isMeant := func(a report.Activity) bool { return a.ID == id || (a.Batch.ID != "" && a.Batch.ID == id) }
 	if i := slices.IndexFunc(rows, isMeant); i >= 0 {
-		text = rows[i].Text
+		removed = rows[i]
 		rows = slices.DeleteFunc(rows, isMeant)
 	} else {
 		newest := h.Removed[max(0, len(h.Removed)+1-removalsMax):]
 		h.Removed = append(slices.Clone(newest), removal{id, time.Now().UTC()})
 	}
 	delete(l.failures, id)
-	return text, l.replaceFile(h, rows)
+	return removed, l.replaceFile(h, rows)
 }
 
 // wasRemovedAfter reports whether the user has removed the row of a synced folder after a time.

@@ -28,13 +28,15 @@ func makeID(action report.ActivityAction, parts ...string) string {
 
 func formatDay(t time.Time) string { return t.Local().Format(time.DateOnly) }
 
+const reasonCancelled = "cancelled"
+
 // reasons has the values of Activity.Reason. The texts of errors are not stored, because they may contain links.
 var reasons = []struct {
 	err  error
 	word string
 }{
 	{report.ErrNoSpace, "no_space"}, {report.ErrExists, "exists"}, {fs.ErrPermission, "no_permission"}, {report.ErrCorrupt, "integrity"},
-	{report.ErrSenderStopped, "cancelled"},
+	{report.ErrSenderStopped, reasonCancelled},
 	{report.ErrUnreachable, "unreachable"}, {report.ErrNotFound, "not_found"}, {report.ErrRefused, "refused"}, {context.DeadlineExceeded, "timeout"},
 }
 
@@ -190,6 +192,26 @@ func DescribeReceived(o report.Offer, saved []report.Got, err error) report.Acti
 var offerOutcomes = map[report.OfferState]report.ActivityOutcome{
 	report.OfferDelivered: report.OutcomeDone, report.OfferDeclined: report.OutcomeDeclined, report.OfferExpired: report.OutcomeExpired,
 	report.OfferLocked: report.OutcomeLocked, report.OfferEnded: report.OutcomeStopped, report.OfferLeft: report.OutcomeLeft,
+}
+
+// DescribeMissed returns the row of an offer to this peer that has ended before it was accepted.
+func DescribeMissed(o report.Offer) report.Activity {
+	a := DescribeReceived(o, nil, context.Canceled)
+	a.Outcome = offerOutcomes[o.State]
+	if o.State == report.OfferEnded {
+		a.Reason = reasonCancelled
+	}
+	if o.State == report.OfferExpired && o.Expires.Before(time.Now()) { // this peer may have been off
+		a.Time = o.Expires
+	}
+	return a
+}
+
+// isUnasked reports whether strangers can cause any number of such rows: uploads, and offers that the user has not answered.
+func isUnasked(a report.Activity) bool {
+	wasTakenBack := a.Outcome == report.OutcomeStopped && a.Reason == reasonCancelled
+	isUnanswered := a.Action == report.ActivityReceive && (a.Outcome == report.OutcomeExpired || wasTakenBack)
+	return a.Action == report.ActivityUpload || isUnanswered
 }
 
 // DescribeSent returns the row for one receiver of an offer. The arguments are those of offer.Config.Settled.
