@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/p2pshare/p2pshare/cli/e2e/lab"
 )
@@ -106,8 +107,20 @@ func (w *transferTwins) readStates() (states transferStates) {
 func (w *transferTwins) await(want transferStates) {
 	w.Helper()
 	for key, state := range want {
-		w.ann.turn().Await(key+" to be "+state, fmt.Sprintf(`%s.then(states => (states[%q] ?? '') === %q)`, transferReadStates, key, state))
+		w.awaitText(key+" to be "+state, fmt.Sprintf(`%s.then(states => (states[%q] ?? '') === %q ? 'yes' : '')`, transferReadStates, key, state))
 	}
+}
+
+// awaitText repeats JavaScript until its promise has a text.
+func (w *transferTwins) awaitText(what, script string) string {
+	w.Helper()
+	for deadline := time.Now().Add(lab.BrowserMax); time.Now().Before(deadline); lab.Pause(w.Context(), lab.LookEvery) {
+		if text := w.ann.turn().Text(script); text != "" {
+			return text
+		}
+	}
+	w.Fatalf("waited in vain for %s; the records are %v, and the page says:\n%s", what, w.readStates(), w.ann.b.Text(`document.body.innerText`))
+	return ""
 }
 
 // check runs an action, and fails if it changes other records than those in want. It ignores new records.
@@ -151,9 +164,7 @@ func (w *transferTwins) saveIn(dir string, open func()) func() {
 // findSavedRow returns the ID of the row in the activity list that matches a condition about r.
 func (w *transferTwins) findSavedRow(condition string) (id string) {
 	w.Helper()
-	b := w.ann.turn()
-	b.Await("the row with "+condition, `import('/ui/api.js').then(api => api.all('activity')).then(rows => window.found = rows.find(r => `+condition+`)?.id)`)
-	return b.Text(`found`)
+	return w.awaitText("the row with "+condition, `import('/ui/api.js').then(api => api.all('activity')).then(rows => rows.find(r => `+condition+`)?.id ?? '')`)
 }
 
 const transferSavedLists = "#just-ended, #activity-days ul"
@@ -274,7 +285,7 @@ func TestTwinsOfSentOffersStay(t *testing.T) {
 	row := transferRow("#offers", id)
 	w.ann.turn().Await("the row", row)
 	w.ann.b.Run(row + `.querySelector('.toggle[aria-expanded=false]')?.click()`)
-	w.check(transferStates{"offers " + id: "waiting for many"}, w.press(row, "Let any number"))
+	w.check(transferStates{"offers " + id: "waiting for many"}, w.press(row, "Let several people"))
 	w.check(transferStates{"offers " + id: "ended"}, w.press(row, "Cancel"))
 	w.check(transferStates{"offers " + last: "ended"}, w.press(transferRow("#offers", last), "Cancel"))
 

@@ -324,6 +324,9 @@ func (t *transfer) describeTransfer() *Transfer {
 	case share.PhaseGroup, share.PhaseLAN, share.PhaseDHT, share.PhasePreparing:
 		p.Done = 0 // in these phases, Done is not the number of received bytes
 	}
+	if t.state == TransferFailed && !t.hasData && len(t.targets) == 0 {
+		p.Done = 0 // it has only read the file that is in its way
+	}
 	line := &Transfer{Direction: DirectionDown, ID: t.id, Name: string(t.name), Content: t.content, Path: t.path,
 		State: t.state, Phase: p.Phase, Waits: p.Waits, Done: p.Done, Total: p.Total, Rate: p.Rate, ETA: api.Seconds(p.ETA),
 		Sources: slices.Clone(p.Peers), Error: t.failure, What: t.req.What, Offer: t.offer.ID,
