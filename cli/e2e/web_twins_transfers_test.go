@@ -232,7 +232,8 @@ func TestTwinsOfFailedDownloadsStay(t *testing.T) {
 	for _, dir := range dirs {
 		w.makeFolder(dir)
 	}
-	w.check(transferStates{"transfers " + id: "done"}, w.press(transferRow("#down", id), "Try again"))
+	done := transferStates{"transfers " + id: "done", savedRowIn(dirs[len(dirs)-1]): "done"}
+	w.check(done, w.press(transferRow("#down", id), "Try again"))
 }
 
 func TestTwinsOfSavedRowsStay(t *testing.T) {
