@@ -232,7 +232,7 @@ func TestTwinsOfFailedDownloadsStay(t *testing.T) {
 	for _, dir := range dirs {
 		w.makeFolder(dir)
 	}
-	done := transferStates{"transfers " + id: "done", savedRowIn(dirs[len(dirs)-1]): "done"}
+	done := transferStates{"transfers " + id: "done", "activity " + w.findSavedRow("true"): "done"} // the newest row is its own
 	w.check(done, w.press(transferRow("#down", id), "Try again"))
 }
 
