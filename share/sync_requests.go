@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced"
 	"github.com/p2pshare/p2pshare/share/internal/folders/synced/members"
@@ -163,6 +164,14 @@ func (l *Library) PauseSync(dir string, pause time.Duration) (Synced, error) {
 // ResumeSync ends the pause of the synced folder dir, if it has one.
 func (l *Library) ResumeSync(dir string) (Synced, error) {
 	return l.setSyncPause(dir, false, time.Time{})
+}
+
+// DismissFormerDevice takes a device off Synced.Former of the synced folder dir.
+func (l *Library) DismissFormerDevice(dir string, p peer.ID) (Synced, error) {
+	return readSyncedFolder(l, dir, func(h synced.Handle) (Synced, error) {
+		err := l.syncer.DismissFormerDevice(h.Dir, p)
+		return h.Describe(), err
+	})
 }
 
 func (l *Library) setSyncPause(dir string, paused bool, until time.Time) (Synced, error) {

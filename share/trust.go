@@ -46,9 +46,18 @@ func (l *Library) ParseBlocked(s string) (peer.ID, content.ID, error) {
 }
 
 // TrustPeer gives a publisher a petname, which replaces an earlier one. It returns ErrPetnameTaken if another
-// publisher has this petname, and ErrBadPetname if it is invalid.
+// publisher has this petname, ErrBadPetname if it is invalid, and ErrRefused if p is this peer.
 func (l *Library) TrustPeer(p peer.ID, name names.Petname) (Friend, error) {
-	return returnResultIfOpen(l, func() (Friend, error) { return l.book.TrustPeer(p, name) })
+	return returnResultIfOpen(l, func() (Friend, error) {
+		if p == l.node.ID() {
+			return Friend{}, refuseOwnID()
+		}
+		return l.book.TrustPeer(p, name)
+	})
+}
+
+func refuseOwnID() error {
+	return report.WithKey(report.Explainf(report.ErrRefused, "this is the ID of this device"), "error.own_id", nil)
 }
 
 // TrustName makes p the trusted publisher of the name n, and replaces an earlier choice. A request for n
@@ -101,7 +110,7 @@ func (l *Library) Block(p peer.ID, id content.ID) error {
 		return fmt.Errorf("%w: give either a device or a content ID to block", names.ErrBadWhat)
 	}
 	if p == l.node.ID() {
-		return report.Explainf(report.ErrRefused, "this is the ID of this device")
+		return refuseOwnID()
 	}
 	if err := l.book.Block(p, id); err != nil {
 		return err

@@ -25,6 +25,7 @@ func (s *Server) listConfig(*http.Request) (all []*ConfigValue, _ error) {
 	flag := map[bool]string{true: "true"}
 	now := map[string]string{"max_up": strconv.FormatInt(up, 10), "max_down": strconv.FormatInt(down, 10),
 		"folder": s.folder.Path(), "language": *s.language.Load(), "no_activity": flag[!s.cfg.Library.RecordsActivity()], "no_notifications": flag[s.Doors.Muted.Load()]}
+	now["no_serve"] = flag[!s.cfg.Library.SeedsDownloads()]
 	if renamed := s.alias.Load(); renamed != nil {
 		now["alias"] = *renamed
 	}

@@ -11,18 +11,24 @@ import (
 	"sync"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/finding"
 	"github.com/p2pshare/p2pshare/node/chans"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
 )
 
 // FollowRequest is the body of POST /follow and DELETE /follow.
 type FollowRequest struct {
-	What string `json:"what,omitempty"` // directory of a publisher or a group, such as ann/photos or @team/photos; or a link
-	// absolute path of the local directory that is kept the same as the publisher's. If POST leaves it out, a
-	// new directory in the folder of this peer is used.
+	// directory of a publisher or a group, such as ann/photos or @team/photos; or a link. If POST leaves it out, the followed
+	// directory dir gets its missing files again.
+	What string `json:"what,omitempty"`
+	// the content ID that the user has seen for PEERID/NAME; the request is refused if the name now belongs to another share
+	ID content.ID `json:"id,omitzero"`
+	// absolute path of the local directory that is kept the same as the publisher's. If POST leaves it out, it is the one that
+	// follows this source, or has done so in the folder of this peer; otherwise a new directory there.
 	Dir      string   `json:"dir,omitempty"`
 	Peers    []string `json:"peers,omitempty"`    // addresses of peers to ask first: IP:PORT, HOST:PORT or a full multiaddr
 	Detached bool     `json:"detached,omitempty"` // true: answer immediately, and update Dir in the background
@@ -68,23 +74,25 @@ func (s *Server) followDir(r *http.Request, req FollowRequest, out *api.Stream) 
 	if err != nil {
 		return nil, err
 	}
-	m, err := s.cfg.Library.Interpret(r.Context(), req.What, share.InterpretOptions{Peers: slices.Concat(peers, s.cfg.Peers), KeepsLink: true})
+	m, err := s.interpretFollowed(r.Context(), req, peers)
 	if err != nil {
 		return nil, err
-	}
-	if m.Inside != "" {
-		return nil, api.WholeShareError(m)
-	}
-	if m.HasLostName {
-		return nil, fault.Errorf(fault.Refused, "its publisher now shares another folder as %q, so this one can't be followed", share.Escape(string(m.What.Name))).
-			WithHint("p2pshare get %s downloads it once", fault.QuoteForShell(req.What))
 	}
 	what := m.What
 	if m.Doubt != "" { // a short ID stands for one version
 		what = share.What{Name: m.What.Name, Publisher: m.Publisher}
 	}
+	if !req.ID.IsZero() && what.Publisher != "" { // Follow checks the name of a link
+		what = share.What{ID: req.ID, Name: what.Name, Kind: share.KindDir, Peers: []peer.AddrInfo{{ID: what.Publisher}}}
+	}
+	if req.Dir == "" {
+		req.Dir, err = s.cfg.Library.FindFollowedDir(what, s.folder.Path())
+		if err != nil {
+			return nil, err
+		}
+	}
 	made := ""
-	if req.Dir == "" && what.Name != "" { // Follow refuses requests without a name
+	if req.Dir == "" {
 		made, err = s.folder.NewDir(what.Name)
 		if err != nil {
 			return nil, err
@@ -106,6 +114,29 @@ func (s *Server) followDir(r *http.Request, req FollowRequest, out *api.Stream) 
 		return nil, s.explainSearchError(err)
 	}
 	return newFollowedDir(f), nil
+}
+
+// interpretFollowed returns the directory of another peer or a group that a request means.
+func (s *Server) interpretFollowed(ctx context.Context, req FollowRequest, peers []peer.AddrInfo) (share.Meaning, error) {
+	if req.What == "" && req.Dir != "" {
+		f, err := s.findFollowed(req.Dir)
+		if err != nil {
+			return share.Meaning{}, err
+		}
+		return share.Meaning{What: share.What{Name: f.Name, Publisher: f.Publisher, Group: f.Group}}, nil
+	}
+
+	m, err := s.cfg.Library.Interpret(ctx, req.What, share.InterpretOptions{Peers: slices.Concat(peers, s.cfg.Peers), KeepsLink: true})
+	switch {
+	case err != nil:
+		return m, err
+	case m.Inside != "":
+		return m, api.WholeShareError(m)
+	case m.HasLostName:
+		return m, fault.Errorf(fault.Refused, "its publisher now shares another folder as %q, so this one can't be followed", share.Escape(string(m.What.Name))).
+			WithHint("p2pshare get %s downloads it once", fault.QuoteForShell(req.What))
+	}
+	return m, nil
 }
 
 // followOrExplain is like Library.Follow. If the user's timeout is about to end and the directory was not found, it
@@ -141,6 +172,10 @@ func (s *Server) acceptFollowedUpdate(dir string) (api.Event, error) {
 	if err := s.cfg.Library.AcceptFollowed(dir); err != nil {
 		return nil, err
 	}
+	return s.findFollowed(dir)
+}
+
+func (s *Server) findFollowed(dir string) (*FollowedDir, error) {
 	for _, f := range s.followedDirs() {
 		if share.IsSamePlace(f.Dir, dir) {
 			return f, nil

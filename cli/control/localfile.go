@@ -43,7 +43,11 @@ const scanMax = 100_000
 
 // browseFolder answers GET /folders.
 func (s *Server) browseFolder(r *http.Request) (*FolderPage, error) {
-	return localfiles.ReadPage(r, localfiles.ListUsualDirsAndDrives(s.cfg.UserHome, s.folder.Path()), scanMax)
+	page, err := localfiles.ReadPage(r, localfiles.ListUsualDirsAndDrives(s.cfg.UserHome, s.folder.Path()), scanMax)
+	if err == nil && page.Path == "" {
+		page.Elsewhere = s.readElsewhere()
+	}
+	return page, err
 }
 
 // FolderPage is the answer of GET /folders.

@@ -291,7 +291,7 @@ func (l *live) followingInFolder(t *testing.T) {
 	if f := must(l.client.Follow(ctx, FollowRequest{What: what}, none))(t); f.Dir != taken+" (2)" || f.State != share.FollowCurrent || f.Files != 1 {
 		t.Errorf("followed: %+v, want a new directory with one file", f)
 	}
-	if f := must(l.client.Follow(ctx, FollowRequest{What: what, Detached: true}, none))(t); f.Dir != taken+" (3)" {
+	if f := must(l.client.Follow(ctx, FollowRequest{What: what, Detached: true}, none))(t); f.Dir != taken+" (2)" {
 		t.Errorf("followed in the background: %+v", f)
 	}
 	for _, f := range listed(t, "followed", l.client.Followed(ctx)) {

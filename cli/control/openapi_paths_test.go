@@ -230,6 +230,8 @@ var describedOperations = map[string]describedOperation{
 	"GET " + pathDevice: {id: "getDevice", tag: "peer", about: "Return the four words and the names of a peer.",
 		params: []object{query("peer", "string", "peer ID or petname; left out: this peer"), query("name", "string", "name that the peer gives itself; left out: its name on the local network")},
 		answer: Device{}},
+	"POST " + pathFolders + "/elsewhere": {id: "saveElsewhere", tag: "page", about: "Remember the directory in which the user has last saved something instead of the usual one.",
+		body: ElsewhereRequest{}, answer: ElsewhereSaved{}, lines: []any{ElsewhereSaved{}}},
 	"GET " + pathFolders: {id: "browseFolder", tag: "page", about: "List a directory of this machine.",
 		params: []object{query("path", "string", "absolute path; left out: only the usual places are listed"), query("files", "boolean", "true: also list files"),
 			query("after", "string", "the field next of the page before"), query("limit", "integer", "entries at most, up to 1000; 0: 200")},

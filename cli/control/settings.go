@@ -42,6 +42,7 @@ type SettingsRequest struct {
 	Internet  *bool   `json:"internet,omitempty"`  // the same for both IPFS and BitTorrent's Mainline DHT
 	Autostart *bool   `json:"autostart,omitempty"` // true: start a daemon when the user logs in
 	Activity  *bool   `json:"activity,omitempty"`  // false: add nothing to the activity list; the opposite of the setting no_activity
+	Serve     *bool   `json:"serve,omitempty"`     // false: seed no later download and no followed directory; the opposite of the setting no_serve
 
 	Menus         *bool `json:"menus,omitempty"`         // true: show p2pshare in the start menu and the file managers, and let it open links
 	Notifications *bool `json:"notifications,omitempty"` // the opposite of the setting no_notifications
@@ -58,6 +59,7 @@ type Settings struct {
 	Internet  bool   `json:"internet"`  // true: the user has also chosen BitTorrent's Mainline DHT
 	Autostart bool   `json:"autostart"` // true: a daemon starts when the user logs in, or with the machine
 	Activity  bool   `json:"activity"`  // true: transfers are added to the activity list
+	Serve     bool   `json:"serve"`     // true: downloads and followed directories are seeded
 
 	Menus         bool `json:"menus"`         // true: the menus of this user have entries for this peer
 	Notifications bool `json:"notifications"` // true: the peer shows notifications if it has a desktop
@@ -89,6 +91,7 @@ type SettingLocks struct {
 	Autostart SettingLock `json:"autostart,omitzero"`
 	Bootstrap SettingLock `json:"bootstrap,omitzero"`
 	Activity  SettingLock `json:"activity,omitzero"`
+	Serve     SettingLock `json:"serve,omitzero"`
 
 	Menus         SettingLock `json:"menus,omitzero"`
 	Notifications SettingLock `json:"notifications,omitzero"`
@@ -132,6 +135,7 @@ func (s *Server) describeSettings(r *http.Request) (now *Settings, err error) {
 	now.Alias, now.Folder, now.Language = s.readAlias(), s.folder.Path(), *s.language.Load()
 	now.MaxUp, now.MaxDown = s.cfg.Library.Limits()
 	now.Activity, now.Notifications = s.cfg.Library.RecordsActivity(), !s.Doors.Muted.Load()
+	now.Serve = s.cfg.Library.SeedsDownloads()
 	now.NeedsRestart = now.NeedsRestart || (now.IPFS != s.cfg.Node.HasIPFS() && s.cfg.Node.HasDHT())
 	now.CanRestart, now.Local = s.cfg.PrepareStop != nil, access.IsLocalClient(r)
 	now.CanShow = now.Local && s.cfg.ShowFile != nil
@@ -170,6 +174,11 @@ func (s *Server) changeSettings(r *http.Request, req SettingsRequest) (api.Event
 	}
 	if req.Activity != nil {
 		if err := s.cfg.Library.SwitchActivity(*req.Activity); err != nil {
+			return nil, err
+		}
+	}
+	if req.Serve != nil {
+		if err := s.cfg.Library.SwitchSeeding(*req.Serve); err != nil {
 			return nil, err
 		}
 	}

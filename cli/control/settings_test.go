@@ -161,6 +161,11 @@ func (l *live) localFiles(t *testing.T) {
 		t.Errorf("a scan of at most two entries: %+v, %v", page, err)
 	}
 	l.wantKind(t, "relative_path", pathFolders+"?path=b", 400, nil)
+	l.wantKind(t, "relative_path", pathFolders+"/elsewhere", 400, ElsewhereRequest{Path: "b"})
+	askAnn[ElsewhereSaved](l, pathFolders+"/elsewhere", 200, ElsewhereRequest{Path: dir})
+	if got := askAnn[FolderPage](l, pathFolders, 200, nil).Elsewhere; got != dir {
+		t.Errorf("the last other folder is %q, want %q", got, dir)
+	}
 	l.wantKind(t, "", pathFolders+at(dir, "nothing"), 404, nil)
 	l.wantKind(t, "data_directory", pathFolders+at(l.ann.home), 403, nil)
 	l.wantKind(t, "data_directory", pathFile+at(l.ann.home, access.TokenName), 403, nil)

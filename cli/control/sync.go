@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/control/api"
 	"github.com/p2pshare/p2pshare/cli/control/offers"
 	"github.com/p2pshare/p2pshare/cli/fault"
@@ -15,8 +16,8 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// SyncRequest is the body of POST /sync and DELETE /sync. In POST, at most one of the fields code, answer, remove, pause, resume and
-// settle may be set. Without them, the request begins to sync dir, or invites one more device.
+// SyncRequest is the body of POST /sync and DELETE /sync. In POST, at most one of the fields code, answer, remove, dismiss, pause, resume
+// and settle may be set. Without them, the request begins to sync dir, or invites one more device.
 type SyncRequest struct {
 	// absolute path of the folder on this device. With a code it need not exist, and if it is left out, a new directory in the
 	// folder of this peer is used.
@@ -34,6 +35,8 @@ type SyncRequest struct {
 	// with remove, and for DELETE: true: continue even if some files may be only on the device that leaves; otherwise the request
 	// is refused, with their number in the value sole_files
 	Yes bool `json:"yes,omitempty"`
+
+	Dismiss peer.ID `json:"dismiss,omitempty"` // a device to take off the list in the field former
 
 	// true: a request that changes the patterns of a synced folder makes no code
 	NoCodeForPatterns bool `json:"no_code_for_patterns,omitempty"`
@@ -119,6 +122,9 @@ func (s *Server) serveSyncRequest(r *http.Request, req SyncRequest, out *api.Str
 	if req.Remove != "" {
 		return s.removeSyncedDevice(r.Context(), req)
 	}
+	if req.Dismiss != "" {
+		return s.dismissFormerDevice(req)
+	}
 	if req.Pause || req.Resume {
 		return s.setSyncPause(req)
 	}
@@ -156,10 +162,10 @@ func (s *Server) serveSyncRequest(r *http.Request, req SyncRequest, out *api.Str
 }
 
 func (req SyncRequest) checkFields() error {
-	actions := slices.DeleteFunc([]bool{req.Code != "", req.Answer != "", req.Remove != "", req.Pause, req.Resume, req.Settle}, func(set bool) bool { return !set })
+	actions := slices.DeleteFunc([]bool{req.Code != "", req.Answer != "", req.Remove != "", req.Dismiss != "", req.Pause, req.Resume, req.Settle}, func(set bool) bool { return !set })
 	switch answer := share.SyncAnswer(req.Answer); {
 	case len(actions) > 1:
-		return fault.Errorf(fault.Usage, "code, answer, remove, pause, resume and settle exclude each other")
+		return fault.Errorf(fault.Usage, "code, answer, remove, dismiss, pause, resume and settle exclude each other")
 	case ((len(req.Only) > 0 || req.ChooseLater) && req.Code == "") || (req.PauseFor != 0 && !req.Pause):
 		return fault.Errorf(fault.Usage, "only needs code, and pause_s needs pause")
 	case req.PauseFor != 0 && (req.PauseFor < 1 || req.PauseFor > api.TimeoutMax.Seconds()):
@@ -207,6 +213,14 @@ func (s *Server) setSyncPause(req SyncRequest) (_ api.Event, err error) {
 	} else {
 		f, err = s.cfg.Library.ResumeSync(req.Dir)
 	}
+	if err != nil {
+		return nil, err
+	}
+	return s.describeSynced(f), nil
+}
+
+func (s *Server) dismissFormerDevice(req SyncRequest) (api.Event, error) {
+	f, err := s.cfg.Library.DismissFormerDevice(req.Dir, req.Dismiss)
 	if err != nil {
 		return nil, err
 	}

@@ -83,6 +83,12 @@ func (l *live) syncing(t *testing.T) {
 	if d := must(l.client.Sync(ctx, SyncRequest{Dir: joined.Dir, Remove: bob.String()}, none))(t); d.Removed.Peer != bob || len(d.Devices) != 0 {
 		t.Errorf("after the removal the folder is %+v", d)
 	}
+	if former := listed(t, "synced", l.client.Synced(ctx))[0].Former; len(former) != 1 || former[0].Peer != bob {
+		t.Errorf("the former devices are %+v, want bob", former)
+	}
+	if d := must(l.client.Sync(ctx, SyncRequest{Dir: joined.Dir, Dismiss: bob}, none))(t); len(d.Former) != 0 {
+		t.Errorf("after the dismissal the former devices are %+v", d.Former)
+	}
 	must(l.client.StopSync(ctx, SyncRequest{Dir: joined.Dir}))(t)
 	must(l.his.StopSync(ctx, SyncRequest{Dir: notes}))(t)
 	if _, err := l.his.StopSync(ctx, SyncRequest{Dir: notes}); fault.Of(err).Kind != "not_synced" {

@@ -21,8 +21,11 @@ func TestPageSaysWhoCanDownload(t *testing.T) {
 	plan := filepath.Join(ann.Dir, "plan.txt")
 	lab.WriteRandom(t, talk, 1000, "talk")
 	lab.WriteRandom(t, plan, 1000, "plan")
+	memo := filepath.Join(ann.Dir, "memo.txt")
+	lab.WriteRandom(t, memo, 1000, "memo")
 	ann.Must(t, "add", talk)
 	ann.Must(t, "add", plan)
+	ann.Must(t, "add", memo)
 	here.Serve(t, "daemon", "--folder", filepath.Join(here.Dir, "p2pshare"), "--peer", serving.Addr(t)) // a busy neighbor is not always found within a second
 	setScreen(b, 1280, 720, false, "light")
 	openWeb(t, b, here)
@@ -56,14 +59,24 @@ func TestPageSaysWhoCanDownload(t *testing.T) {
 		}
 	}
 
-	// The switch must also apply to the next download, even after a reload.
-	b.Reload()
-	b.Await("the page again", `document.querySelector('#activity li') && !document.querySelector('#down li') && document.getElementById('neighbors').textContent === '1'`)
-	receiveOnWeb(b, "plan.txt")
-	b.Await("the plan", `/plan.txt[^]*Received/.test(document.querySelector('.past')?.textContent)`)
-	if r := here.RunPlain(t, "ls"); len(r.Events) != 1 || r.Events[0].Text("name") != "photo.jpg" {
-		t.Errorf("this is shared in the end: %v", r.Events)
+	// The switch changes only its row, but the choice that an earlier release has kept in the browser becomes the setting.
+	for _, step := range []struct{ name, script string }{{"plan.txt", ``}, {"memo.txt", `localStorage.setItem('choice-passOn', 'false')`}} {
+		b.Run(step.script)
+		b.Reload()
+		b.Await("the page again", `document.querySelector('#activity li') && !document.querySelector('#down li') && document.getElementById('neighbors').textContent === '1'`)
+		receiveOnWeb(b, step.name)
+		b.Await(step.name, `/`+step.name+`[^]*Received/.test(document.querySelector('.past')?.textContent)`)
+		if r := here.RunPlain(t, "ls"); len(r.Events) != 2 {
+			t.Errorf("after %s this is shared: %v, want the photo and the plan", step.name, r.Events)
+		}
 	}
+
+	// Saving one limit must not reset the other one, which a command has set meanwhile.
+	b.Run(`location.hash = 'settings'`)
+	b.Await("the setting", `!document.querySelector('#settings-list.loading') && !document.getElementById('set-serve').checked && !localStorage.getItem('choice-passOn')`)
+	here.Must(t, "config", "set", "max_down", "7M")
+	b.Run(`(up => { up.value = '3'; up.dispatchEvent(new Event('input')); up.form.requestSubmit() })(document.getElementById('set-max_up'))`)
+	b.Await("both limits", `document.getElementById('set-max_down').value === '7' && document.getElementById('set-max_up').value === '3'`)
 	b.CheckNoProblems()
 }
 

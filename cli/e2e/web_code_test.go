@@ -35,6 +35,13 @@ func TestPageCorrectsACode(t *testing.T) {
 	b.Run(`document.querySelector('#find-state button').click()`)
 	b.Await("the end of the search", `document.getElementById('find-state').textContent.startsWith('Nothing was found.')`)
 
+	for words, name := range map[string]string{"48213": "Invoice 48213.pdf", "10:30": "Meeting 10.30.txt", "photos": "HolidayPhotos.zip"} {
+		lab.WriteRandom(t, filepath.Join(ann.Dir, name), 1000, name)
+		ann.Must(t, "add", filepath.Join(ann.Dir, name))
+		searchOnWeb(b, words)
+		b.Await(name, `document.querySelector('#found [aria-label="Receive `+name+`"]')`)
+	}
+
 	number, words, _ := strings.Cut(code, "-")
 	var right int
 	if _, err := fmt.Sscan(number, &right); err != nil {
@@ -43,7 +50,7 @@ func TestPageCorrectsACode(t *testing.T) {
 	wrong := fmt.Sprintf("%04d", (right+1)%10000)
 	row := `document.querySelector('#received li')`
 	receiveOnWeb(b, number+"-"+strings.Split(words, "-")[0])
-	b.Await("that half a code is not taken for a name", `/^This is not a code/.test(`+row+`?.querySelector('.bad')?.textContent)`)
+	b.Await("that half a code is not taken for a name", `/^This may be a part of a code/.test(document.getElementById('find-state').textContent)`)
 	awaitQuestion := b.Watch("the question", row+`?.querySelector('.warn').textContent === 'Nobody here has `+wrong+`. Is the number right?' && `+row+`.querySelector('button').textContent === 'Cancel'`)
 	receiveOnWeb(b, wrong+"-"+words)
 	awaitQuestion()

@@ -11,8 +11,8 @@ import (
 // beginningMin is how many letters of an incomplete word a Matcher needs.
 const beginningMin = 3
 
-// Matcher compares names with a query as a person would. It ignores accents, and accepts the beginning of a word: "cafe" and
-// "caf" match "Café.jpg". No index can do that, because the keys of words have their accents. Its methods are safe for
+// Matcher compares names with a query as a person would. It ignores accents, and accepts the beginning of a word or of its
+// parts: "cafe" and "caf" match "MyCafé.jpg". No index can do that, because the keys of words have their accents. Its methods are safe for
 // concurrent use.
 type Matcher struct {
 	query Query  // its texts are in plain form
@@ -47,8 +47,8 @@ func (m *Matcher) Match(n Name, size int64) bool {
 	if !m.MatchSize(size) {
 		return false
 	}
-	form := m.convert(string(n))
-	return m.hasAllWords(form) && m.passesFilters(form)
+	name := m.newSubject(string(n))
+	return m.hasAllWords(name) && m.passesFilters(name)
 }
 
 // MatchSize reports whether a size in bytes is within the query's limits.
@@ -61,12 +61,28 @@ func (m *Matcher) MatchSize(size int64) bool {
 // directory does not find all its files.
 func (m *Matcher) MatchPath(dir Name, p Path) bool {
 	start := strings.LastIndexByte(string(p), '/') + 1
-	form := m.convert(string(p[start:]))
-	isSingledOut := len(m.query.Ext) > 0 || m.hasAnyWord(form)
-	if !isSingledOut || !m.passesFilters(form) {
+	name := m.newSubject(string(p[start:]))
+	isSingledOut := len(m.query.Ext) > 0 || m.hasAnyWord(name)
+	if !isSingledOut || !m.passesFilters(name) {
 		return false
 	}
-	return m.hasAllWords(m.convert(string(dir)+"/"+string(p[:start])) + form)
+	return m.hasAllWords(m.newSubject(string(dir) + "/" + string(p)))
+}
+
+// subject is a name or a path that is compared with the query.
+type subject struct {
+	text string
+	form string // the plain form of text
+}
+
+func (m *Matcher) newSubject(text string) subject { return subject{text, m.convert(text)} }
+
+// hasWord splits only the few names that contain w at all, so that a scan stays fast.
+func (m *Matcher) hasWord(s subject, w word) bool {
+	if !strings.Contains(s.form, w.text) {
+		return false
+	}
+	return w.isIn(s.form) || w.isIn(m.convert(separateParts(s.text)))
 }
 
 func (m *Matcher) convert(s string) string {
@@ -75,22 +91,23 @@ func (m *Matcher) convert(s string) string {
 	return m.forms.convert(s)
 }
 
-func (m *Matcher) hasAnyWord(form string) bool {
-	hasWord := func(w word) bool { return w.isIn(form) }
-	hasText := func(text string) bool { return strings.Contains(form, text) }
+func (m *Matcher) hasAnyWord(s subject) bool {
+	hasWord := func(w word) bool { return m.hasWord(s, w) }
+	hasText := func(text string) bool { return strings.Contains(s.form, text) }
 	return slices.ContainsFunc(m.words, hasWord) || slices.ContainsFunc(m.query.Texts, hasText)
 }
 
-func (m *Matcher) hasAllWords(form string) bool {
-	lacksWord := func(w word) bool { return !w.isIn(form) }
-	lacksText := func(text string) bool { return !strings.Contains(form, text) }
+func (m *Matcher) hasAllWords(s subject) bool {
+	lacksWord := func(w word) bool { return !m.hasWord(s, w) }
+	lacksText := func(text string) bool { return !strings.Contains(s.form, text) }
 	return !slices.ContainsFunc(m.words, lacksWord) && !slices.ContainsFunc(m.query.Texts, lacksText)
 }
 
 // passesFilters reports whether a name has a wanted extension, and nothing that the query leaves out.
-func (m *Matcher) passesFilters(form string) bool {
+func (m *Matcher) passesFilters(s subject) bool {
 	q := &m.query
-	hasWord := func(text string) bool { return word{text: text}.isIn(form) }
+	form := s.form
+	hasWord := func(text string) bool { return m.hasWord(s, word{text: text}) }
 	hasText := func(text string) bool { return strings.Contains(form, text) }
 	hasExt := func(ext string) bool { return len(form) > len(ext)+1 && strings.HasSuffix(form, "."+ext) }
 	if len(q.Ext) > 0 && !slices.ContainsFunc(q.Ext, hasExt) {

@@ -259,7 +259,7 @@ func (q Query) String() string {
 // Match reports whether a file with this name and size in bytes matches q.
 func (q Query) Match(n Name, size int64) bool {
 	form := n.Lookup()
-	words := IndexWords(form)
+	words := IndexWordsAndParts(n)
 	has := func(w string) bool { _, ok := slices.BinarySearch(words, w); return ok }
 	occurs := func(text string) bool { return strings.Contains(form, text) }
 	ends := func(ext string) bool { return strings.HasSuffix(form, "."+ext) && len(form) > len(ext)+1 }

@@ -3,6 +3,7 @@ package names
 import (
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"unicode"
@@ -65,7 +66,7 @@ func FindSecret(text string) Secret {
 		if isValidCode(text[:strings.LastIndexByte(text, '.')]) {
 			return SecretCodePart
 		}
-	case hasCodePart(tokens):
+	case hasCodePart(tokens), isBeginningOfCode(tokens):
 		return SecretCodePart
 	case areCodeWords(tokens):
 		return SecretCodeWords
@@ -168,6 +169,18 @@ func hasCodePart(tokens []string) bool {
 		start = max(start, len(tokens)-len(rest)-1)
 	}
 	return false
+}
+
+// isBeginningOfCode reports whether the tokens are the number of a new code, and only some of its words, which may have a wrong
+// letter. A number alone is public.
+func isBeginningOfCode(tokens []string) bool {
+	if len(tokens) < 2 || len(tokens) > codeWordCount {
+		return false
+	}
+
+	number, _ := strconv.Atoi(tokens[0]) // 0 for a word
+	isOtherWord := func(token string) bool { return isNoCodeWord(token) && !isMistypedCodeWord(token) }
+	return number >= codeNumberMin && number <= codeNumberMax && !slices.ContainsFunc(tokens[1:], isOtherWord)
 }
 
 // hasWordsOfCode reports whether two code words soon follow a number, or only code words surround it. A number that is too short

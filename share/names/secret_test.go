@@ -12,7 +12,7 @@ func TestFindSecret(t *testing.T) {
 		SecretCodePart: {
 			"4821 guitar river lamp Downloads", "48 21 guitar river lamp", "4O21-guitar-river-lamp", "4821-guitar-river",
 			"guitar river lamp 4821", "Hi Bob 4821 guitr river lamp thanks", "٤٨٢١-guitar-river-lamp",
-			"۴۸۲۱ guitar river lamp", "4821-guitar-river-lamp.txt",
+			"۴۸۲۱ guitar river lamp", "4821-guitar-river-lamp.txt", "4821-guitar", "4821 guitar riverr",
 		},
 		SecretCodeWords: {"guitar river lamp", "guitar-river-lamp", "summer beach party", "organ-hungry-shaftx", "organhungryshaft"},
 		SecretLink:      {"http://192.168.1.5:8080/#k3v9", "see HTTPS://example.org/a.jpg", "192.168.1.5:8080/#k3v9", "example.org/p/#k3v9", "<p2pshare:a.txt/k3v9>"},
@@ -25,6 +25,7 @@ func TestFindSecret(t *testing.T) {
 			"", "4821", "guitar", "user.key", "guitar river.jpg", "read only", "2024 summer beach party", "2024-06-12 beach walk", "20240612 beach walk", "01 love song",
 			"4821 guitar river.jpg", "summer beach photos", "101 love song.opus", "IMG 4821", "photo 4821", "Holiday 2026", "p2pshare-key-notes", "recovery plan",
 			"guitar-river", "annual report", "1080 video", "room 101 floor plan", "p2pshare: notes", "http server", "ann/#1.txt",
+			"48213", "48213 report", "10:30", "1040 income", "4821 invoices",
 			"a letter that we wrote to the city about the noise from the road near our house",
 		},
 	} {

@@ -33,6 +33,7 @@ type GetOptions = struct {
 	Patience     time.Duration
 	InBackground bool
 	NoServe      bool
+	Serve        bool
 	PassOn       bool
 	Command      string
 	RateMax      int64

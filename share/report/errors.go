@@ -14,7 +14,14 @@ import (
 )
 
 // ErrBlocked matches errors for a peer or content that the user has blocked.
-var ErrBlocked = Explainf(ErrRefused, "it is blocked")
+var ErrBlocked = WithKey(Explainf(ErrRefused, "it is blocked"), keyBlocked, nil)
+
+const keyBlocked = "error.blocked"
+
+// RefuseBlocked returns the error for a request that names a blocked peer or content. It matches ErrRefused.
+func RefuseBlocked(what any) error {
+	return WithKey(Explainf(ErrRefused, "%s is blocked", what), keyBlocked, nil)
+}
 
 var (
 	// ErrNotFound: no peer that was asked has the content. Wait, or ask other peers.

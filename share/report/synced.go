@@ -78,6 +78,8 @@ type Synced struct {
 
 	Devices []SyncedDevice `json:"devices"`           // the other devices, sorted by name
 	Exclude []string       `json:"exclude,omitempty"` // patterns of the files that this device leaves out
+	// the devices that have left or were removed, oldest first, until the user dismisses them or they join again
+	Former []FormerDevice `json:"former,omitempty"`
 	// patterns for the new paths of the subfolders that exclude has named, after a folder above them was renamed
 	ExcludeMoved []string `json:"exclude_moved,omitempty"`
 	// number of rules from Syncthing's files .stignore that apply on this device
@@ -117,6 +119,12 @@ type DoubleRename struct {
 type SetAsideFile struct {
 	Path string `json:"path"` // absolute path that it has now
 	Why  string `json:"why"`  // reason why it could not be used
+}
+
+// FormerDevice is a device that no longer has a synced folder.
+type FormerDevice struct {
+	Peer peer.ID `json:"peer"`
+	Name string  `json:"name"` // its petname, or the name with which it had joined; safe for a terminal
 }
 
 // SyncedDevice is another device that has a synced folder.

@@ -340,6 +340,7 @@ func (t *transfer) describeTransfer() *Transfer {
 	}
 	if t.failure != nil {
 		line.Problem = t.failure.Message
+		line.ByName = t.offer.ID == "" && t.req.isByName()
 	}
 	if line.Path == "" && t.req.Dir != "" {
 		line.Path = filepath.Join(t.req.Dir, filepath.Base(string(t.name)))

@@ -53,6 +53,7 @@ type GetRequest struct {
 	Any      bool     `json:"any,omitempty"`      // true: accept answers of unknown publishers if a group or a trusted publisher can't be asked
 	Strict   bool     `json:"strict,omitempty"`   // true: do not download content if only unknown publishers use the name for it
 	NoServe  bool     `json:"no_serve,omitempty"` // true: do not share the download with other peers, neither while it runs nor afterwards
+	Serve    bool     `json:"serve,omitempty"`    // true: share the download in spite of the setting no_serve
 	Detached bool     `json:"detached,omitempty"` // true: answer immediately, and download in the background, even if the peer restarts
 	// for an ID: the name that the user has seen, and under which it is saved; an invalid one is ignored
 	Name string `json:"name,omitempty"`
@@ -164,6 +165,8 @@ type Transfer struct {
 	Obstacle *fault.Error `json:"obstacle,omitempty"`
 	// while the download has no source: the device that its last attempt could not reach; left out: none is known
 	Awaited peer.ID `json:"awaited,omitempty"`
+
+	ByName bool `json:"by_name,omitempty"` // for a failed download: true: the request has a name, and no ID or link
 
 	// for a download that is not one of an offer: ID of the row in GET /activity for its last attempt; left out: none
 	Row string `json:"row,omitempty"`
@@ -303,6 +306,11 @@ func (r GetRequest) parse() (share.Meaning, error) {
 	return share.ParseTyped(r.What, share.InterpretOptions{Literal: r.Literal, Inside: r.Path})
 }
 
+func (r GetRequest) isByName() bool {
+	m, err := r.parse()
+	return err == nil && m.What.ID.IsZero()
+}
+
 // parseGet parses the request of a recorded transfer; see GetRequest.withMeaning.
 func (s *Server) parseGet(req GetRequest) (share.What, share.GetOptions, error) {
 	m, badWhat := req.parse()
@@ -341,6 +349,7 @@ func (s *Server) parseGetOptions(req GetRequest) (o share.GetOptions, err error)
 		Strict:       req.Strict,
 		Any:          req.Any,
 		NoServe:      req.NoServe,
+		Serve:        req.Serve,
 		InBackground: req.Unhurried,
 		PassOn:       req.PassOn,
 		AcceptChange: req.AcceptChange,

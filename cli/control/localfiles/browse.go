@@ -32,6 +32,8 @@ type FolderPage struct {
 	Entries []FolderEntry `json:"entries"`           // directories, then files, each sorted by name
 	Next    string        `json:"next,omitempty"`    // value of the query parameter "after" for the next page; left out: this is the last one
 	Partial bool          `json:"partial,omitempty"` // true: the directory has more than 100,000 entries, and the others are left out
+
+	Elsewhere string `json:"elsewhere,omitempty"` // only if no directory was requested: the path of the last POST /folders/elsewhere
 }
 
 // FolderEntry is a file or directory on this machine.

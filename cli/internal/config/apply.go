@@ -173,6 +173,8 @@ func applyAtOnce(ctx context.Context, client *control.Client, values map[string]
 			req.Notifications = new(value != true)
 		case key == "no_activity":
 			req.Activity = new(value != true)
+		case key == "no_serve":
+			req.Serve = new(value != true)
 		case key == "ipfs" && value == true && !client.Hello().Temporary:
 			req.IPFS = new(true)
 		case key == "internet" && value == true && !client.Hello().Temporary:

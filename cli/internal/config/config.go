@@ -74,6 +74,7 @@ type Settings struct {
 	NoCompression bool
 	NoYielding    bool
 	NoActivity    bool
+	NoServe       bool
 	Muted         bool // the setting no_notifications
 
 	apiToken string // token set by the user; ReadAPIToken also reads the setting api_token_file

@@ -44,6 +44,15 @@ func AddHiddenBoolFlags(root *cobra.Command) {
 	}
 }
 
+// commandOnly is the annotation of KeepFlagToCommand.
+const commandOnly = "p2pshare_command_only"
+
+// KeepFlagToCommand marks a flag that has the name of a setting, but applies only to the request of cmd. Otherwise a peer that cmd
+// starts would apply it to other commands.
+func KeepFlagToCommand(cmd *cobra.Command, name string) {
+	cmd.Flags().SetAnnotation(name, commandOnly, []string{"true"})
+}
+
 // AddPartialOKFlag adds the flag of the setting partial_ok.
 func AddPartialOKFlag(cmd *cobra.Command) {
 	cmd.Flags().Bool("partial-ok", false, "exit with 0 instead of 12 if only some files failed")

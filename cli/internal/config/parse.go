@@ -59,6 +59,7 @@ func (s *Settings) parseValues() error {
 		parseSetting(s, "no_compression", &s.NoCompression, parseBool),
 		parseSetting(s, "no_yielding", &s.NoYielding, parseBool),
 		parseSetting(s, "no_activity", &s.NoActivity, parseBool),
+		parseSetting(s, "no_serve", &s.NoServe, parseBool),
 		parseSetting(s, "no_notifications", &s.Muted, parseBool),
 		parseSetting(s, "max_repair", &s.MaxRepair, parseMaxRepair),
 		parseSetting(s, "relay", &s.Relay.Rate, human.ParseRate),

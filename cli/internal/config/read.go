@@ -106,7 +106,7 @@ func readSettingValue(con *console.Console, cmd *cobra.Command, row setting, fil
 }
 
 func readRawSetting(con *console.Console, cmd *cobra.Command, row setting, file map[string][]string) Value {
-	if f := cmd.Flags().Lookup(row.flagName()); f != nil && f.Changed {
+	if f := cmd.Flags().Lookup(row.flagName()); f != nil && f.Changed && f.Annotations[commandOnly] == nil {
 		return Value{Texts: trimAndDropEmpty(console.FlagValues(f)), from: fromFlag(row.flagName())}
 	}
 	if text := con.IO.Env(row.envName()); text != "" {

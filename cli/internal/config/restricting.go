@@ -21,6 +21,7 @@ var restrictingValues = map[string]bool{
 	"no_browsers":    true,
 	"no_compression": true,
 	"no_activity":    true,
+	"no_serve":       true,
 	"open_router":    false,
 	"internet":       false,
 	"ipfs":           false,

@@ -89,6 +89,8 @@ var settingTable = []setting{
 		"By default, a transfer between two devices watches the delay that it causes, and leaves a part of the internet connection to other traffic. With this setting, the uploads and downloads of this device take what they can get."},
 	{"no_activity", boolSetting, "add nothing to the list of past transfers and messages",
 		"By default, this device saves what it has sent and received, and p2pshare transfers and the web interface show that list. With this setting the list gets no new rows. p2pshare transfers --clear-history deletes the existing ones."},
+	{"no_serve", boolSetting, "do not seed downloads and followed folders",
+		"By default, other devices can get from this one what it has received by get, follow or the web interface. With this setting they get no new download and no followed folder. Earlier downloads stay until p2pshare rm, and get --serve still seeds one. Pins and synced folders are not affected."},
 	{"max_repair", textSetting, "download at most `RATE` bytes a second for the copies of groups; 0 for no limit (default 100M)",
 		"How many bytes this device downloads in a second for the copies that it keeps for groups, apart from max_down. A lower rate leaves more of the network to people. A higher rate replaces lost copies sooner."},
 	{"scrub", textSetting, "verify each copy for groups at least every `SPAN`, for example 7d or 12h (default 7d)",
@@ -166,7 +168,7 @@ var defaults = map[string]string{
 }
 
 // DaemonKeys lists the settings whose flags only daemons have.
-var DaemonKeys = []string{"cache_max", "keep_old", "capacity", "api", "api_host", "api_token_file", "metrics", "pprof", "log_file", "log_level", "inbox", "accept_left", "language", "no_notifications"}
+var DaemonKeys = []string{"cache_max", "keep_old", "capacity", "api", "api_host", "api_token_file", "metrics", "pprof", "log_file", "log_level", "inbox", "accept_left", "language", "no_notifications", "no_serve"}
 
 // RelayKeys lists the settings of a relay. Only the command bootstrap has flags for them.
 var RelayKeys = []string{"relay", "relay_daily", "relay_block"}

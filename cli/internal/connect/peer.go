@@ -96,7 +96,7 @@ func OpenPeer(ctx context.Context, con *console.Console, s *config.Settings, nee
 		CacheMax: s.CacheMax, KeepOld: s.KeepOld,
 		Inbox: inbox, Networks: config.ReadNetworkHistory(s.Home), AcceptLeft: acceptLeft,
 		ProbedAddrs: p.Aliases.ListProbedAddrs, Temporary: !need.stays,
-		NoWatch: !serving, NoActivity: s.NoActivity, Paused: !need.shares, Log: log}
+		NoWatch: !serving, NoActivity: s.NoActivity, NoServe: s.NoServe, Paused: !need.shares, Log: log}
 	openGroups := coord.Connect(&libraryConfig, coord.Config{Scrub: s.Scrub, FetchMax: s.MaxRepair, Capacity: s.Capacity, Log: log}, offline)
 	p.Library, err = share.Open(p.Node, libraryConfig)
 	if err != nil {

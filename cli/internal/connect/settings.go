@@ -96,6 +96,7 @@ func (st settingsStore) Read() (*control.Settings, error) {
 		IPFS:      st.FindOverride("ipfs"),
 		Autostart: start.Lock,
 		Activity:  st.FindOverride("no_activity"),
+		Serve:     st.FindOverride("no_serve"),
 		Bootstrap: cmp.Or(st.FindOverride("bootstrap"), st.FindOverride("network_key")),
 	}
 	locked.Notifications = st.FindOverride("no_notifications")
@@ -149,6 +150,9 @@ func (st settingsStore) Save(req control.SettingsRequest) error {
 	}
 	if req.Activity != nil {
 		values["no_activity"] = !*req.Activity
+	}
+	if req.Serve != nil {
+		values["no_serve"] = !*req.Serve
 	}
 	if req.Notifications != nil {
 		values["no_notifications"] = !*req.Notifications

@@ -131,6 +131,7 @@ and the exit code is 12.`,
 	console.AddListFlag(cmd, &f.Mirrors, "mirror", "also download from this `URL` of the file (repeatable)")
 	flags.BoolVar(&f.AnyMirrors, "mirrors", false, "also download from mirrors that only strangers name")
 	flags.BoolVar(&f.NoServe, "no-serve", false, "do not let the daemon seed the download")
+	config.KeepFlagToCommand(cmd, "no-serve")
 	flags.StringVar(&f.serve, "serve", "", "keep running, and seed it until no device has asked for this `DURATION`, such as 30s")
 	flags.BoolVar(&f.Literal, "literal", false, "WHAT is a name, even if it looks like a link, ID or code")
 	config.AddObsoleteSyncFlag(cmd)
@@ -342,6 +343,7 @@ func (f *getFlags) makeRequest(cmd *cobra.Command, s *config.Settings, what stri
 	req := f.GetRequest
 	req.What = what
 	req = req.WithPathSplitOff()
+	req.Serve = cmd.Flags().Changed("no-serve") && !req.NoServe
 	if f.isGroup && isRequestByID(req) {
 		req.At = time.Time{}
 	}

@@ -14,6 +14,7 @@ import * as files from './files.js'
 import * as find from './find.js'
 import * as followed from './followed.js'
 import * as groups from './groups.js'
+import { handOver } from './handover.js'
 import { here, loadHere } from './here.js'
 import * as inbox from './inbox.js'
 import * as inView from './inview.js'
@@ -51,6 +52,7 @@ async function start() {
     places.go('send')
     return send.takeDrop(dropped, target)
   })
+  await handOver() // before a view shows the settings
   places.start({
     send: [send.drawDevices, nearby.draw, library.shown, names.load, activity.load],
     shares: [library.shown, names.load, uploads.load],

@@ -1,7 +1,7 @@
 // A dialog in which the user chooses a folder or a file of the peer's computer. A browser's own
 // dialog reveals no paths, so it can only be used to make copies.
 
-import { one } from './api.js'
+import { one, post } from './api.js'
 import { $, alarm, button, h, openDialog, setText } from './dom.js'
 import { lastName, pathIn } from './here.js'
 import { t } from './lang.js'
@@ -101,7 +101,8 @@ export async function browseOrName(title, start) {
 
 /** @type {(name: string) => Promise<string | undefined>} browseElsewhere asks where to save something, and begins at the last answer. */
 export async function browseElsewhere(name) {
-  const dir = await browseOrName(t.saveElsewhereAsk(name), localStorage.getItem('elsewhere') ?? undefined)
-  if (dir) localStorage.setItem('elsewhere', dir)
+  const { elsewhere } = await one('folders')
+  const dir = await browseOrName(t.saveElsewhereAsk(name), elsewhere)
+  if (dir && dir !== elsewhere) await post('folders/elsewhere', { path: dir }).catch(() => {}) // a full disk must not block the way to another one
   return dir
 }

@@ -38,7 +38,7 @@ export function showShares({ peer, neighbor }, name) {
     list: folder => folder ? listFolder(folder) : listShares(peer),
     ...sourcesAt(locate),
     address: entry => isOpenedByBrowser(entry) ? locate(entry) : undefined,
-    actions: folder => canFollow(folder) ? [follower(folder.name, () => folder.publisher)] : [],
+    actions: folder => canFollow(folder) ? [follower(folder.name, () => folder.publisher, folder.id)] : [],
     async download(entries) {
       const requests = [...groupBy(entries, shareOf)]
         .map(([share, picks]) => ({ what: share.id, name: share.name, peers: addrs, ...describePicks(picks, picks.includes(share)) }))

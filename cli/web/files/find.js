@@ -98,7 +98,7 @@ function makeHit(hit) {
   const meta = h('p', { class: 'meta' })
   const mixed = h('span', { class: 'tag warn' })
   const publisher = () => publisherOf(hit.publishers ?? [])
-  const follow = follower(hit.name, publisher)
+  const follow = follower(hit.name, publisher, hit.id)
   const isSubfolder = hit.kind === 'dir' && !!hit.inside // it has no ID
   return {
     element: h('li', {}, h('div', { class: 'item' }, fileIcon(hit), // no thumbnail: a result may be from anyone

@@ -16,10 +16,7 @@ export function publisherOf(publishers) {
   return publishers.includes(here.id) ? undefined : publishers.find(p => petname(p) !== undefined) ?? publishers[0]
 }
 
-let dirs = []
-
-export function update(now) {
-  dirs = now.dirs
+export function update({ dirs }) {
   $('followed-tab').classList.toggle('unused', !dirs.length)
   keyed($('followed-list'), dirs, dir => dir.dir, makeRow, t.nothingFollowed)
   questions.update('followed', dirs)
@@ -28,10 +25,10 @@ export function update(now) {
 const source = dir => dir.group ? '@' + dir.group : dir.publisher
 
 // follower returns a button that begins to keep a folder up to date. from returns its
-// publisher: a peer ID, or @ and the name of a group.
-export function follower(name, from) {
+// publisher: a peer ID, or @ and the name of a group. id is that of the share, because a publisher may have several with one name.
+export function follower(name, from, id = undefined) {
   return button(t.follow, t.onThing(t.follow, visible(name)), async () => {
-    if (!dirs.some(dir => dir.name === name && source(dir) === from())) await post('follow', { what: from() + '/' + name, detached: true })
+    await post('follow', { what: from() + '/' + name, id, detached: true })
     $('dialog').close() // the button may be in the folder view
     go('followed')
   })
@@ -71,7 +68,7 @@ function makeRow(dir) {
   const filesHere = h('p', { class: 'meta' })
   const copies = h('ul', { class: 'inner' })
   const refetch = button(t.getMissing, t.onThing(t.getMissing, name), async () => {
-    await post('follow', { what: source(dir) + '/' + dir.name, dir: dir.dir, detached: true })
+    await post('follow', { dir: dir.dir, detached: true })
     stop.focus() // this button disappears
   })
   return {

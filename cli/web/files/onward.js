@@ -1,8 +1,8 @@
-// The switch with which the user decides whether others can download a received file from here. It also applies to later
-// downloads. Files that were only for this device have none.
+// The switch with which the user decides whether others can download a received file from here. It changes only that file.
+// Files that were only for this device have none.
 
 import { post, remove } from './api.js'
-import { $, act, h } from './dom.js'
+import { act, h } from './dom.js'
 import { t } from './lang.js'
 import * as library from './library.js'
 
@@ -22,13 +22,11 @@ export function makeOnward(one) {
   const box = h('input', { type: 'checkbox', onchange: act(async () => {
     const on = box.checked
     try { // downloading it again keeps the restrictions of its publisher, and sharing its path would not
-      await (on ? post('transfers', { what: one.what || one.content, pick: one.content, target: one.path }) : remove('shares', { what: one.path }))
+      await (on ? post('transfers', { what: one.what || one.content, pick: one.content, target: one.path, serve: true }) : remove('shares', { what: one.path }))
     } catch (error) {
       box.checked = !on
       throw error
     }
-    $('pass-on').checked = on
-    $('pass-on').dispatchEvent(new Event('change'))
     await library.load() // a list from before the change must not arrive later, and turn the switch back
   }) })
   const element = h('label', { class: 'check meta', hidden: true }, box, t.othersCanDownload)

@@ -3,7 +3,7 @@
 
 import { post } from './api.js'
 import { codeSearch } from './codes.js'
-import { $, act, alarm, ask, remember } from './dom.js'
+import { $, act, alarm, ask } from './dom.js'
 import { closeResults, offerToSearch, searchFor } from './find.js'
 import { here } from './here.js'
 import { offerToJoinGroup } from './invitations.js'
@@ -18,19 +18,14 @@ import { said } from './words.js'
 const search = codeSearch($('get').what, $('received'),
   { looking: t.lookingForSender, dht: t.stillLooking, dialling: t.reachingSender, elsewhere: t.senderElsewhere, cancel: t.cancelReceiving }, receive)
 
-// partOfCode matches a number that is no year, alone or with words. The peer then says what is missing or wrong.
-const partOfCode = /^(?!(19|20)\d\d\b)\d{4,6}([\s-]+[a-z]+)*$/i
-
 const searchFilter = /(^|\s)(ext:|size:|")/
 
 export function start() {
   const field = $('get').what
-  remember($('pass-on'))
   $('get').addEventListener('submit', act(async () => {
     const what = field.value.trim()
     search.end()
     closeResults()
-    if (partOfCode.test(what)) return void take().catch(alarm)
     try {
       await (searchFilter.test(what) ? searchFor(what) : get({ what }))
     } catch (error) { // codes and invitations are secret, so the API refuses to search for them as names
@@ -39,10 +34,8 @@ export function start() {
         return
       }
       if (error.key === 'error.is_browser_link') return offerToOpen(error)
-      if (error.key === 'error.is_web_address') throw error
-      const mayBeCode = error.key === 'error.is_code' || error.reason === 'usage' && /^(\S+#)?\d{4,6}(\D|$)/.test(what)
-      if (!mayBeCode && error.key === 'error.may_be_code') return offerToSearch(what, error)
-      if (!mayBeCode) throw error
+      if (error.key === 'error.may_be_code') return offerToSearch(what, error)
+      if (error.key !== 'error.is_code') throw error
       closeResults()
       take().catch(alarm) // not awaited, because the next click may cancel it
       return

@@ -10,10 +10,11 @@ import { setAlias, visible, whoAll } from './text.js'
 import { said } from './words.js'
 
 const mebibyte = 2 ** 20
+const sentRateMax = 9e18 // the API's integers have 64 bits; the peer explains that this rate is too high
 const rates = ['max_up', 'max_down']
 // A rate is a number of MiB/s, unless it has a unit. The groups are the number, the unit's prefix, its i, and the rest of a unit of bits.
 const rateForm = String.raw`\s*(\d+[.,]?\d*|[.,]\d+)\s*(?:(?![mg]b\/s)([kKmMgG])(i?)(?:[Bo](?:\/s|ps)?|([bB]its?(?:\/s)?|bps|b\/s))\s*)?`
-const switches = ['autostart', 'menus', 'notifications', 'activity', 'ipfs']
+const switches = ['autostart', 'menus', 'notifications', 'activity', 'serve', 'ipfs']
 const field = name => $('set-' + name)
 
 export function start() {
@@ -25,8 +26,7 @@ export function start() {
   for (const id of ['set-alias', 'rename']) $(id).addEventListener('click', act(rename))
   field('folder').addEventListener('click', act(chooseFolder))
   for (const name of switches) field(name).addEventListener('change', act(() => save({ [name === 'ipfs' ? 'internet' : name]: field(name).checked })))
-  $('limits').addEventListener('submit', act(() => save(Object.fromEntries(rates.filter(name => !field(name).disabled)
-    .map(name => [name, parseRate(field(name).value)])))))
+  $('limits').addEventListener('submit', act(saveLimits))
   for (const name of rates) field(name).pattern = rateForm
   $('network').addEventListener('submit', act(joinNetwork))
   for (const name of [...rates, 'bootstrap']) field(name).addEventListener('input', () => edited.add(name))
@@ -42,7 +42,13 @@ export function start() {
 function parseRate(text) {
   const [, number = '0', prefix = 'M', binary = 'i', bits] = text.match(rateForm) ?? []
   const unit = (binary ? 1024 : 1000) ** { k: 1, m: 2, g: 3 }[prefix.toLowerCase()]
-  return Math.round(Number(number.replace(',', '.')) * unit / (bits ? 8 : 1))
+  return Math.min(Math.round(Number(number.replace(',', '.')) * unit / (bits ? 8 : 1)), sentRateMax)
+}
+
+/** @type {() => Promise<void>} saveLimits leaves out an untouched field, which may be rounded or outdated. */
+function saveLimits() {
+  const changed = rates.filter(name => edited.has(name))
+  return changed.length ? save(Object.fromEntries(changed.map(name => [name, parseRate(field(name).value)]))) : shown()
 }
 
 const edited = new Set() // fields in which the user has typed, and that are not saved yet
@@ -54,7 +60,7 @@ async function rename() {
   const { alias, locked } = await one('settings')
   if (locked.alias) throw new Error(t.lockedAtStart(locked.alias.name))
   const name = h('input', { name: 'alias', required: true, autocomplete: 'off', value: alias })
-  const renamed = ask(t.renameComputer, h('label', {}, t.nameOthersSee, name), t.save, () => save({ alias: name.value.trim() }))
+  const renamed = ask(t.renameComputer, h('label', {}, t.nameOthersSee, name), t.save, () => name.value.trim() !== alias && save({ alias: name.value.trim() }))
   name.focus()
   name.select()
   if (await renamed) await loadHere()
@@ -62,7 +68,7 @@ async function rename() {
 
 async function chooseFolder() {
   const chosen = await browse(t.savesIn)
-  if (chosen) await save({ folder: chosen.path })
+  if (chosen && chosen.path !== (await one('settings')).folder) await save({ folder: chosen.path })
 }
 
 /**
@@ -70,6 +76,7 @@ async function chooseFolder() {
  * @returns {Promise<void>}
  */
 async function joinNetwork() {
+  if (!edited.has('bootstrap')) return shown() // the field may be outdated, and lacks the key of a closed network
   const line = field('bootstrap').value.trim()
   setText($('server-state'), line ? t.tryingServer : '')
   const now = await post('network', { line }).catch(async error => {

@@ -9,7 +9,7 @@ import * as questions from './questions.js'
 import { makeConflicts } from './syncconflicts.js'
 import { makeExclusions } from './syncexclude.js'
 import { makeHistory, makeUnaskedLoss } from './synchistory.js'
-import { makeDepartures, rememberDevices } from './syncleft.js'
+import { makeDepartures } from './syncleft.js'
 import { plain } from './syncparts.js'
 import { makePause } from './syncpause.js'
 import { makeTree } from './synctree.js'
@@ -31,7 +31,6 @@ export function update(now) {
     if (arrived) tell(t.deviceJoined(among(arrived.name), among(dir.name)))
   }
   dirs = named
-  rememberDevices(dirs)
   keyed($('synced-list'), [...dirs.filter(asks), ...dirs.filter(dir => !asks(dir))], dir => dir.dir, makeRow)
   questions.update('synced', dirs)
   clearTimeout(expiry)

@@ -46,7 +46,7 @@ export async function get(request) {
 async function requestDownload({ name = undefined, dir = here.folder, ...request }) {
   if (!here.folder) throw new Error(t.noFolderToSave)
   const named = /^b3:[0-9a-f]+$/.test(request.what) && { name }
-  const accepted = await post('transfers', { ...request, ...named, dir, detached: true, ...(!$('pass-on').checked && { no_serve: true }) })
+  const accepted = await post('transfers', { ...request, ...named, dir, detached: true })
   called.set(accepted.id, name ?? linked(request.what))
   return accepted
 }
@@ -425,7 +425,7 @@ function describeTarget({ state, content, name, path, is_dir }) {
 }
 
 /** @type {(one: any) => boolean} */
-const isUnknownName = one => ['not_found', 'unasked'].includes(one.error?.kind) && !one.offer && !one.done && !/:/.test(one.what ?? ':')
+const isUnknownName = one => ['not_found', 'unasked'].includes(one.error?.kind) && !one.offer && !one.done && !!one.by_name
 
 /** @type {(one: any) => Promise<void>} searchInstead takes a name that nobody has for words to search. */
 async function searchInstead(one) {

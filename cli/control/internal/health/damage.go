@@ -37,7 +37,7 @@ const listenPortName = "port"
 // lazyLists are the JSON files that a peer reads only when it needs them.
 var lazyLists = []string{
 	jobs.TransfersName, access.SessionsName, LabelsFile, HomesFile, node.BootstrapIDsFile, "ipfs-peers.json", "shown.json",
-	LastAudienceFile,
+	LastAudienceFile, ElsewhereFile,
 }
 
 // Files of package health in the data directory.
@@ -46,6 +46,7 @@ const (
 	HomesFile  = "user-homes.json"
 
 	LastAudienceFile = "last-audience.json"
+	ElsewhereFile = "elsewhere.json"
 )
 
 // lostWith says what the user misses after a file was set aside, by the name of the file. Other files get lostWithOthers.
@@ -61,6 +62,7 @@ var lostWith = map[string]string{
 	access.SessionsName:   "browsers have to log in again",
 	aliases.FileName:      "devices have no names until they are online again",
 	LabelsFile:            "blocked devices are listed without their names",
+	ElsewhereFile:         "the web interface no longer suggests the last other folder to save in",
 	node.BootstrapIDsFile: "an earlier change of a bootstrap peer's ID is no longer reported",
 	HomesFile:             "shares are not found again if your home folder has moved",
 	LastAudienceFile:      "the web interface proposes new shares for people with the link again",

@@ -21,10 +21,16 @@ type Options struct {
 
 // Begin lets dir follow the directory w, and waits for the first update; see share.Library.Follow.
 func (fo *Follower) Begin(ctx context.Context, w names.What, dir string, o Options) (report.Followed, error) {
-	f, err := fo.newRecord(ctx, w, dir, o.Peers)
+	f, err := fo.newRecord(w, o.Peers)
 	if err != nil {
 		return report.Followed{}, err
 	}
+	if !f.Link.IsZero() && fo.Resolver.HasLostName(ctx, w) {
+		lost := report.Explainf(report.ErrRefused, "its publisher now shares another folder as %q, so this one can only be downloaded with get", names.Escape(string(w.Name)))
+		return report.Followed{}, report.WithKey(lost, "followed.lost_name", nil)
+	}
+
+	f.Dir = fo.Catalog.ReadRealPath(dir)
 	if err := fo.CheckNotSynced(f.Dir); err != nil {
 		return report.Followed{}, err
 	}
@@ -42,10 +48,9 @@ func (fo *Follower) Begin(ctx context.Context, w names.What, dir string, o Optio
 	return fo.awaitFirstUpdate(ctx, j, o.Detached)
 }
 
-// newRecord returns the record with which dir would follow w, or ErrRefused if w can't be followed.
-func (fo *Follower) newRecord(ctx context.Context, w names.What, dir string, peers []peer.AddrInfo) (f catalog.Followed, err error) {
+// newRecord returns the record for following w, without its directory, or ErrRefused if w can't be followed.
+func (fo *Follower) newRecord(w names.What, peers []peer.AddrInfo) (f catalog.Followed, err error) {
 	f = catalog.Followed{
-		Dir:       fo.Catalog.ReadRealPath(dir),
 		Name:      w.Name,
 		Publisher: w.Publisher,
 		Group:     w.Group,
@@ -69,8 +74,6 @@ func (fo *Follower) newRecord(ctx context.Context, w names.What, dir string, pee
 		return f, report.Explainf(report.ErrRefused, "%s: this device is its publisher", names.Escape(string(w.Name)))
 	case w.Name == "" || (f.Publisher == "" && f.Group == ""):
 		return f, report.Explainf(report.ErrRefused, "%s: only the folder of a publisher or a group can be followed, such as ann/photos or @team/photos", names.Escape(w.String()))
-	case isLink && fo.Resolver.HasLostName(ctx, w):
-		return f, report.Explainf(report.ErrRefused, "its publisher now shares another folder as %q, so this one can only be downloaded with get", names.Escape(string(w.Name)))
 	}
 	return f, nil
 }

@@ -58,6 +58,7 @@ const keepOldDefault = 30 * 24 * time.Hour
 type Config struct {
 	System  disk.System   // the rules for names of saved files
 	KeepOld time.Duration // how long replaced and removed files are kept
+	Seeds   func() bool   // reports whether followed directories may be seeded now
 	Log     *slog.Logger
 
 	Node       *node.Node

@@ -78,6 +78,13 @@ func (fo *Follower) UpdateDir(ctx context.Context, f *catalog.Followed, ran time
 
 // updateOrGiveWay is like UpdateDir. Unless slow is nil, it may leave large files to it, and then returns errUnfinished.
 func (fo *Follower) updateOrGiveWay(ctx context.Context, f *catalog.Followed, ran time.Duration, progress func(report.Progress), slow *slowDownloads) (got download.Got, err error) {
+	seeds := fo.Seeds()
+	if !seeds {
+		if err := fo.stopSeeding(f); err != nil {
+			return got, err
+		}
+	}
+
 	found, err := fo.findVersion(ctx, *f)
 	if err != nil {
 		f.Withdrawn = errors.Is(err, report.ErrNotFound)
@@ -101,17 +108,20 @@ func (fo *Follower) updateOrGiveWay(ctx context.Context, f *catalog.Followed, ra
 		fo.Log.Warn("deleting old versions failed", "dir", f.Dir, "err", err)
 	}
 	isNew := f.Tried != f.Version || f.Unfinished
-	needsUpdate := isNew || f.Scope != m.Scope || !isUnchangedSinceUpdate(f, root) || fo.isSharedAgain(f.Dir, m)
+	needsUpdate := isNew || f.Scope != m.Scope || !isUnchangedSinceUpdate(f, root) || (seeds && fo.resumesSeeding(f, m))
 	if !needsUpdate && !hasNewAttrs {
 		return got, nil
 	}
-	d := fo.prepareDownload(*f, progress)
+	d := fo.prepareDownload(*f, seeds, progress)
 	k := &followKind{PlainKind: download.PlainKind{Download: d}, follower: fo, record: f, root: root}
 	k.onlyTakesRights = !needsUpdate && f.Attrs.IsZero()
 	if slow != nil {
 		k.slow = fo.linkSlowDownloads(ctx, slow, *f)
 	}
 	got, err = d.Run(ctx, k)
+	if seeds && err == nil { // also if it has got no share, so that it is not updated again and again
+		f.Unseeded = false
+	}
 	if err == nil && k.IsUnfinished {
 		return got, errUnfinished
 	}
@@ -121,8 +131,8 @@ func (fo *Follower) updateOrGiveWay(ctx context.Context, f *catalog.Followed, ra
 	return got, err
 }
 
-func (fo *Follower) prepareDownload(f catalog.Followed, progress func(report.Progress)) *download.Download {
-	d := fo.Downloader.NewDownload(requestFor(f), download.Options{AcceptChange: true, InBackground: true, Peers: f.Peers, Patience: -1, Progress: progress, Note: func(text string) {
+func (fo *Follower) prepareDownload(f catalog.Followed, seeds bool, progress func(report.Progress)) *download.Download {
+	d := fo.Downloader.NewDownload(requestFor(f), download.Options{AcceptChange: true, InBackground: true, NoServe: !seeds, Peers: f.Peers, Patience: -1, Progress: progress, Note: func(text string) {
 		fo.Log.Debug("following a directory", "dir", f.Dir, "note", text)
 	}}, nil)
 	d.Seeds = saving.SeedsForUpdate(f.Dir)
@@ -151,7 +161,7 @@ func (fo *Follower) takeOverRecord(dir string) (catalog.Record, error) {
 // isUnserved reports whether the user has stopped sharing a followed directory, or publishes it as a share of their own.
 func (fo *Follower) isUnserved(f *catalog.Followed, share catalog.Record) bool {
 	withdrawn, _ := fo.Catalog.Unseeded(f.Dir) // after an error, the user counts as the cause
-	return share.Own || (!f.Version.IsZero() && share.Key == 0 && withdrawn == 0)
+	return share.Own || (!f.Version.IsZero() && share.Key == 0 && withdrawn == 0 && !f.Unseeded)
 }
 
 // isSharedAgain reports whether the publisher has ended the seeding of a followed directory, and has signed m since.
@@ -168,7 +178,7 @@ func (fo *Follower) linkSlowDownloads(ctx context.Context, slow *slowDownloads, 
 		return news
 	}
 	link.continueDownload = func(staging *os.Root, t *placing.Target) {
-		slow.start(ctx, fo.prepareDownload(f, nil), link.scope, staging, t)
+		slow.start(ctx, fo.prepareDownload(f, fo.Seeds(), nil), link.scope, staging, t)
 	}
 	return link
 }
@@ -458,6 +468,7 @@ func (k *followKind) replaceShare(ctx context.Context, u *Update) error {
 	if err == nil {
 		r := k.newShareRecord(u, u.Key, k.record.Dir, attrs)
 		err = k.follower.Publisher.Replace(k.share, func() error { return k.follower.Catalog.Finish(&r, rest...) })
+		k.record.Unseeded = k.record.Unseeded && err != nil
 	}
 	if err != nil {
 		return errors.Join(err, k.follower.Catalog.Remove(u.Key))

@@ -200,6 +200,7 @@ func (x *exchange) setMembers(m members.Set) {
 	former := x.members
 	x.members = m
 	x.store.noteMembers(m.ListEnvelopes())
+	x.noteFormerDevices(former, m)
 	for p, d := range x.devices {
 		if !m.IncludesDevice(p) {
 			x.dropNews(d.merged)

@@ -182,6 +182,7 @@ func (f *folder) describeFolder() report.Synced {
 	s.Files = f.store.record.Files
 	s.Size = f.store.record.Size
 	s.Devices = []report.SyncedDevice{}
+	s.Former = f.exchange.describeFormerDevices()
 	s.Problems = append([]report.Problem{}, s.Problems...)
 	s.StignoreRules = f.store.record.CountStignoreRules()
 	s.Elsewhere = f.store.record.AwayFiles

@@ -196,7 +196,7 @@ func (op *Opener) resolveIgnoringPath(ctx context.Context, w names.What, o lookO
 		return m, err
 	}
 	if op.Book.Blocked("", w.ID) {
-		return m, report.Explainf(report.ErrRefused, "%s is blocked", w.ID)
+		return m, report.RefuseBlocked(w.ID)
 	}
 	r, isRecorded, err := op.Catalog.FirstByID(w.ID)
 	if err != nil {
@@ -290,7 +290,7 @@ func (op *Opener) OpenResolved(ctx context.Context, m Resolved, o Options) (*Rea
 // openContent opens a file, or the listing of a directory.
 func (op *Opener) openContent(ctx context.Context, m Resolved, o Options) (*Reader, error) {
 	if op.Book.Blocked("", m.ID) {
-		return nil, report.Explainf(report.ErrRefused, "%s is blocked", m.ID)
+		return nil, report.RefuseBlocked(m.ID)
 	}
 	if m.origin.sealed != nil {
 		return op.openDecrypted(ctx, m, o)

@@ -35,7 +35,7 @@ func (q *Request) resolveLink(ctx context.Context) (Candidate, error) {
 		return c, nil
 	}
 	if q.resolver.Book.Blocked(newer.Publisher, newer.ID) {
-		return c, report.Explainf(report.ErrRefused, "%s is blocked", newer.ID)
+		return c, report.RefuseBlocked(newer.ID)
 	}
 	q.meter.Note("%s", describeNewerVersion(newer))
 	q.sources.SearchLAN(ctx, newer.ID)

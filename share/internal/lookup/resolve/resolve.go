@@ -22,7 +22,7 @@ func (q *Request) Resolve(ctx context.Context) (Candidate, error) {
 
 	if !q.what.ID.IsZero() {
 		if q.resolver.Book.Blocked("", q.what.ID) {
-			return Candidate{}, report.Explainf(report.ErrRefused, "%s is blocked", q.what.ID)
+			return Candidate{}, report.RefuseBlocked(q.what.ID)
 		}
 		if q.what.Newest && len(q.what.Peers) > 0 {
 			return q.resolveLink(ctx)

@@ -97,7 +97,7 @@ func (r *Resolver) Search(ctx context.Context, w names.What, o Options, m *repor
 		o.From = w.Publisher
 	}
 	if o.From != "" && r.Book.Blocked(o.From, zeroID) {
-		return &Outcome{}, report.Explainf(report.ErrRefused, "%s is blocked", trust.Mention(o.From))
+		return &Outcome{}, report.RefuseBlocked(trust.Mention(o.From))
 	}
 	if o.From != "" && !w.At.IsZero() {
 		return &Outcome{}, report.Errorf("%w: only a name in a group has versions by time, but %q is one of %s", names.ErrBadWhat, names.Escape(w.String()), trust.Mention(o.From))

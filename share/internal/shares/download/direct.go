@@ -75,7 +75,7 @@ func (o directKind) FindContent(ctx context.Context) (c resolve.Candidate, err e
 		return c, err
 	}
 	if o.Book.Blocked("", o.item.ID) {
-		return c, report.Explainf(report.ErrRefused, "%s is blocked", o.item.ID)
+		return c, report.RefuseBlocked(o.item.ID)
 	}
 	o.sources.RestrictToSender()
 	o.sources.ExpectBytes(ctx, o.item.Size)

@@ -67,6 +67,8 @@ type Followed struct {
 	Heard time.Time `json:"heard,omitzero"`
 	// Withdrawn is true if the publisher has answered that it does not share the directory.
 	Withdrawn bool `json:"withdrawn,omitempty"`
+	// Unseeded is true if only the setting no_serve has kept the directory from being shared.
+	Unseeded bool `json:"unseeded,omitempty"`
 	// Plain is true if an update may visit only the files that the publisher has changed: no file was saved beside an
 	// edited one, and each has the publisher's name.
 	Plain bool `json:"plain,omitempty"`

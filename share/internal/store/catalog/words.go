@@ -73,7 +73,7 @@ func indexWords(tx *bbolt.Tx, r Record) error {
 	if !r.Listable() {
 		return nil
 	}
-	words := names.IndexWords(r.Name.Lookup())
+	words := names.IndexWordsAndParts(r.Name)
 	if len(words) > WordsPerName {
 		cursor := tx.Bucket(bucketWords).Cursor()
 		words = names.Rarest(words, func(w string) int { return countPostings(cursor, names.WordDigest(w)) })
@@ -93,7 +93,7 @@ func indexWords(tx *bbolt.Tx, r Record) error {
 }
 
 func unindexWords(tx *bbolt.Tx, r Record) error {
-	for _, w := range names.IndexWords(r.Name.Lookup()) {
+	for _, w := range names.IndexWordsAndParts(r.Name) {
 		d := names.WordDigest(w)
 		if err := tx.Bucket(bucketWords).Delete(append(d[:], r.Key.Bytes()...)); err != nil {
 			return err
@@ -125,7 +125,7 @@ func (c *Catalog) WordKeysOf(r Record) ([]multihash.Multihash, error) {
 	}
 	return queryInReadTx(c.db, func(tx *bbolt.Tx) (keys []multihash.Multihash, _ error) {
 		bucket := tx.Bucket(bucketWords)
-		for _, w := range names.IndexWords(r.Name.Lookup()) {
+		for _, w := range names.IndexWordsAndParts(r.Name) {
 			d := names.WordDigest(w)
 			if decodePosting(bucket.Get(append(d[:], r.Key.Bytes()...))).isAnnouncedRegularly() {
 				keys = append(keys, names.KeyOf(d))

@@ -136,6 +136,9 @@ type Record struct {
 	// RenamedTwice has the entries that two devices have renamed differently; see ../twice.go.
 	RenamedTwice []report.DoubleRename `json:"renamed_twice,omitempty"`
 
+	// Former has the devices that have left since this one has joined, until the user dismisses them. Their names are untrusted.
+	Former []report.FormerDevice `json:"former,omitempty"`
+
 	// SetAside has the files that could not be used; see ../damage.go.
 	SetAside []report.SetAsideFile `json:"set_aside,omitempty"`
 	catalog.OldVersions
