@@ -49,6 +49,7 @@ func TestFollowingAShareNeverGivesItsNamesake(t *testing.T) {
 	bob := startRunning(t, ann)
 	pressed := ann.addDirWithFile(t, "2025/scans", "old")
 	ann.addDirWithFile(t, "2026/scans", "new")
+	must(bob.lib.SharesOf(t.Context(), ann.node.AddrInfo(), 2))(t) // the user sees both
 
 	req := FollowRequest{What: ann.node.ID().String() + "/scans", ID: pressed.ID, Peers: []string{ann.addressWithID()}}
 	f, err := connectFake(t, bob.home).Follow(t.Context(), req, ignoreEvent)

@@ -39,7 +39,7 @@ func TestRefusalsOfOrdinarySlipsHaveKeys(t *testing.T) {
 		{"the own ID as a contact", change("trust", NamesRequest{Who: self, Petname: "me"}), "error.own_id"},
 		{"a block of the own ID", change("block", NamesRequest{What: self}), "error.own_id"},
 		{"the shares of a blocked device", listShares(ann), "error.blocked"},
-		{"the shares of a device that blocks this one", listShares(dan), "device.no_answer"},
+		{"the shares of a device that blocks this one", listShares(dan), "device.refuses"},
 		{"a huge limit", second(client.ChangeSettings(t.Context(), SettingsRequest{MaxUp: new(int64(math.MaxInt64))})), "error.high_limit"},
 	} {
 		if tt.err == nil || fault.Of(tt.err).Key != tt.key {

@@ -47,11 +47,20 @@ function parseRate(text) {
 
 /** @type {() => Promise<void>} saveLimits leaves out an untouched field, which may be rounded or outdated. */
 function saveLimits() {
-  const changed = rates.filter(name => edited.has(name))
+  const changed = rates.filter(isChanged)
+  for (const name of rates) if (!isChanged(name)) edited.delete(name)
   return changed.length ? save(Object.fromEntries(changed.map(name => [name, parseRate(field(name).value)]))) : shown()
 }
 
 const edited = new Set() // fields in which the user has typed, and that are not saved yet
+
+/** @type {(name: string) => boolean} */
+const isChanged = name => field(name).value.trim() !== field(name).defaultValue
+
+/** @type {(name: string, text: string) => void} drawField keeps what the user is typing. */
+function drawField(name, text) {
+  if (!edited.has(name)) field(name).value = field(name).defaultValue = text
+}
 
 export const shown = async () => draw(await one('settings'))
 
@@ -76,7 +85,7 @@ async function chooseFolder() {
  * @returns {Promise<void>}
  */
 async function joinNetwork() {
-  if (!edited.has('bootstrap')) return shown() // the field may be outdated, and lacks the key of a closed network
+  if (!edited.has('bootstrap') && !isChanged('bootstrap')) return shown() // the field may be outdated, and lacks the key of a closed network
   const line = field('bootstrap').value.trim()
   setText($('server-state'), line ? t.tryingServer : '')
   const now = await post('network', { line }).catch(async error => {
@@ -113,8 +122,8 @@ function draw(now) {
   setFolder(now.folder ?? '')
   field('language').value = now.language ?? ''
   for (const name of switches) field(name).checked = !!now[name]
-  for (const name of rates) if (!edited.has(name)) field(name).value = now[name] ? String(+(now[name] / mebibyte).toFixed(3)) : ''
-  if (!edited.has('bootstrap')) field('bootstrap').value = (now.bootstrap ?? []).join(' ')
+  for (const name of rates) drawField(name, now[name] ? String(+(now[name] / mebibyte).toFixed(3)) : '')
+  drawField('bootstrap', (now.bootstrap ?? []).join(' '))
   setText($('server-state'), now.closed_network ? t.inClosedNetwork : '')
   for (const name of ['alias', 'folder', 'language', 'bootstrap', ...switches, ...rates]) drawLock(field(name), now.locked[name])
   $('save-server').disabled = field('bootstrap').disabled

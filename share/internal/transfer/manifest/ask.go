@@ -206,7 +206,11 @@ func (a *Answer) takeLastLine(last wire.MetaAnswer) error {
 	if last.Error != "" {
 		a.Error = last.Error
 		text := last.Error[:min(len(last.Error), wire.ErrorTextMax)]
-		return fmt.Errorf("%w: %q", errAnswered, names.Escape(text))
+		err := fmt.Errorf("%w: %q", errAnswered, names.Escape(text))
+		if last.Error == wire.ErrorRefused {
+			return report.WithKey(err, "device.refuses", nil)
+		}
+		return err
 	}
 
 	if err := last.CheckDirs(); err != nil {
