@@ -13,7 +13,7 @@ import (
 
 // ElsewhereRequest is the body of POST /folders/elsewhere.
 type ElsewhereRequest struct {
-	Path string `json:"path"` // absolute path of the directory that the user has chosen instead of the usual one; it need not exist
+	Path string `json:"path,omitempty"` // absolute path of the directory that the user has chosen instead of the usual one; it need not exist
 }
 
 // ElsewhereSaved is the answer of POST /folders/elsewhere.
