@@ -1,7 +1,7 @@
 package share
 
-// SwitchSeeding replaces Config.NoServe until Close. It applies to later calls of Get, and to all followed directories. Earlier
-// downloads stay as they are.
+// SwitchSeeding replaces Config.NoServe until Close. It applies to later calls of Get, to the cache, and to all followed directories.
+// Earlier downloads stay as they are.
 func (l *Library) SwitchSeeding(on bool) error {
 	return callIfOpen(l, func() error {
 		if wasOff := l.noServe.Swap(!on); wasOff == on {

@@ -126,6 +126,7 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 	t.Run("groups", l.groups)
 	t.Run("pins", l.pins)
 	t.Run("names", l.names)
+	t.Run("typed texts", l.typedTexts)
 	t.Run("devices", l.devices)
 	t.Run("recovery phrase", l.phrase)
 	t.Run("settings", l.settings)

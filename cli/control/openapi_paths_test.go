@@ -230,6 +230,8 @@ var describedOperations = map[string]describedOperation{
 	"GET " + pathDevice: {id: "getDevice", tag: "peer", about: "Return the four words and the names of a peer.",
 		params: []object{query("peer", "string", "peer ID or petname; left out: this peer"), query("name", "string", "name that the peer gives itself; left out: its name on the local network")},
 		answer: Device{}},
+	"POST " + pathTyped: {id: "judgeTyped", tag: "page", about: "Report whether a text is a code. No other peer is asked.",
+		body: TypedRequest{}, answer: Typed{}, lines: []any{Typed{}}},
 	"POST " + pathFolders + "/elsewhere": {id: "saveElsewhere", tag: "page", about: "Remember the directory in which the user has last saved something instead of the usual one.",
 		body: ElsewhereRequest{}, answer: ElsewhereSaved{}, lines: []any{ElsewhereSaved{}}},
 	"GET " + pathFolders: {id: "browseFolder", tag: "page", about: "List a directory of this machine.",

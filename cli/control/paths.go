@@ -23,6 +23,7 @@ const (
 	pathNeighbors    = "/api/v1/neighbors"
 	pathDoctor       = "/api/v1/doctor"
 	pathFind         = "/api/v1/find"
+	pathTyped        = "/api/v1/typed"
 	pathNames        = "/api/v1/names"
 	pathFollow       = "/api/v1/follow"
 	pathSync         = "/api/v1/sync"

@@ -52,6 +52,24 @@ func TestNoServeAppliesToDownloadsUnlessTheyAskToBeServed(t *testing.T) {
 	}
 }
 
+func TestNoServeAppliesToFilesThatWereOnlyOpened(t *testing.T) {
+	t.Parallel()
+	ann := startRunning(t)
+	bob, cat := startRunning(t, ann), startRunning(t)
+	s := ann.add(t, "note.txt", []byte("note"))
+	if _, body, err := bob.get(t, "GET", "/b3/"+s.ID.Hex()); string(body) != "note" {
+		t.Fatalf("the opened file has %q, %v", body, err)
+	}
+
+	client := connectFake(t, bob.home)
+	for _, serve := range []bool{false, true} {
+		must(client.ChangeSettings(t.Context(), SettingsRequest{Serve: &serve}))(t)
+		if got := bob.servesTo(t, cat, s); got != serve {
+			t.Errorf("with serve %t, it is served: %t", serve, got)
+		}
+	}
+}
+
 func TestNoServeEndsAndResumesTheSeedingOfFollowedFolders(t *testing.T) {
 	t.Parallel()
 	ann := startRunning(t)

@@ -74,7 +74,7 @@ func TestPageSaysWhoCanDownload(t *testing.T) {
 	// Saving one limit must not reset the other one, which a command has set meanwhile.
 	b.Run(`location.hash = 'settings'`)
 	b.Await("the setting", `!document.querySelector('#settings-list.loading') && !document.getElementById('set-serve').checked && !localStorage.getItem('choice-passOn')`)
-	here.Must(t, "config", "set", "max_down", "7M")
+	here.RunPlain(t, "config", "set", "max_down", "7M")
 	b.Run(`(up => { up.value = '3'; up.form.requestSubmit() })(document.getElementById('set-max_up'))`)
 	b.Await("both limits", `document.getElementById('set-max_down').value === '7' && document.getElementById('set-max_up').value === '3'`)
 	b.CheckNoProblems()

@@ -90,7 +90,7 @@ var settingTable = []setting{
 	{"no_activity", boolSetting, "add nothing to the list of past transfers and messages",
 		"By default, this device saves what it has sent and received, and p2pshare transfers and the web interface show that list. With this setting the list gets no new rows. p2pshare transfers --clear-history deletes the existing ones."},
 	{"no_serve", boolSetting, "do not seed downloads and followed folders",
-		"By default, other devices can get from this one what it has received by get, follow or the web interface. With this setting they get no new download and no followed folder. Earlier downloads stay until p2pshare rm, and get --serve still seeds one. Pins and synced folders are not affected."},
+		"By default, other devices can get from this one what it has received by get, follow or the web interface. With this setting they get no new download, no followed folder, and nothing that was only opened in the web interface, the gateway or the drive. Earlier downloads stay until p2pshare rm, and get --serve still seeds one. Pins and synced folders are not affected."},
 	{"max_repair", textSetting, "download at most `RATE` bytes a second for the copies of groups; 0 for no limit (default 100M)",
 		"How many bytes this device downloads in a second for the copies that it keeps for groups, apart from max_down. A lower rate leaves more of the network to people. A higher rate replaces lost copies sooner."},
 	{"scrub", textSetting, "verify each copy for groups at least every `SPAN`, for example 7d or 12h (default 7d)",

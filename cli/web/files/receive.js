@@ -26,6 +26,8 @@ export function start() {
     const what = field.value.trim()
     search.end()
     closeResults()
+    const typed = await post('typed', { text: what })
+    if (typed.is_code) return void take().catch(alarm) // not awaited, because the next click may cancel it
     try {
       await (searchFilter.test(what) ? searchFor(what) : get({ what }))
     } catch (error) { // codes and invitations are secret, so the API refuses to search for them as names
@@ -35,10 +37,7 @@ export function start() {
       }
       if (error.key === 'error.is_browser_link') return offerToOpen(error)
       if (error.key === 'error.may_be_code') return offerToSearch(what, error)
-      if (error.key !== 'error.is_code') throw error
-      closeResults()
-      take().catch(alarm) // not awaited, because the next click may cancel it
-      return
+      throw error
     }
     if (!$('find').hidden) return
     if (field.value.trim() === what) field.value = '' // otherwise the user is already typing the next one

@@ -112,7 +112,7 @@ func (e *cacheEntry) ensureTransfer(about aboutCached, o *content.Outboard) *fet
 		e.about.Scope = cmp.Or(e.about.Scope, about.Scope)
 		e.about.V = 1
 		e.about.Size = about.Size
-		e.live = &fetch.Transfer{ID: e.id, OnDemand: true}
+		e.live = &fetch.Transfer{ID: e.id, OnDemand: true, MayServe: e.cache.opener.Seeds}
 		e.live.ServeTo(e.allowedScope())
 		e.live.Begin(about.Size, o, cachedFile{e}, have)
 		e.changed.Ring()

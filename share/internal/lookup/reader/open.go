@@ -35,6 +35,8 @@ type Config struct {
 	Book     *trust.Book
 	Resolver *resolve.Resolver
 	Access   *access.Rules
+	// Seeds reports whether other peers may download from the cache now.
+	Seeds func() bool
 	// Local opens content that this peer shares or stores, or returns an error.
 	Local func(context.Context, content.ID) (LocalFile, error)
 	// Replica returns the replica of a content that this peer stores for a group.

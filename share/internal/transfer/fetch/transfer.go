@@ -39,6 +39,8 @@ type Transfer struct {
 	ID content.ID
 	// OnDemand means that more data is only downloaded when a reader needs it.
 	OnDemand bool
+	// MayServe, if set, reports whether the user allows other peers to download from the transfer now.
+	MayServe func() bool
 	Seeding  *Seeding // of its download; may be nil
 	Entry    string   // see SavedFile.Entry
 
@@ -227,6 +229,9 @@ func (t *Transfer) ServeTo(scope *report.Scope) {
 // Scope returns which other peers may download from t; nil: none.
 func (t *Transfer) Scope() *report.Scope {
 	if s := t.Seeding; s != nil && s.IsRevoked != nil && s.IsRevoked() {
+		return nil
+	}
+	if t.MayServe != nil && !t.MayServe() {
 		return nil
 	}
 
