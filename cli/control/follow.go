@@ -22,9 +22,7 @@ import (
 
 // FollowRequest is the body of POST /follow and DELETE /follow.
 type FollowRequest struct {
-	// directory of a publisher or a group, such as ann/photos or @team/photos; or a link. If POST leaves it out, the followed
-	// directory dir gets its missing files again.
-	What string `json:"what,omitempty"`
+	What string `json:"what,omitempty"` // directory of a publisher or a group, such as ann/photos or @team/photos; or a link
 	// the content ID that the user has seen for PEERID/NAME; the request is refused if the name now belongs to another share
 	ID content.ID `json:"id,omitzero"`
 	// absolute path of the local directory that is kept the same as the publisher's. If POST leaves it out, it is the one that
@@ -35,6 +33,8 @@ type FollowRequest struct {
 	// true: allow the update that the user has to decide about (state "asking"); the field "what" is then
 	// ignored
 	Accept bool `json:"accept,omitempty"`
+	// true: get the files again that are missing in the followed directory; the field "what" is then ignored
+	Refetch bool `json:"refetch,omitempty"`
 }
 
 // FollowedDir reports the state of a followed directory. It is the last event of POST /follow, and the event
@@ -118,7 +118,7 @@ func (s *Server) followDir(r *http.Request, req FollowRequest, out *api.Stream) 
 
 // interpretFollowed returns the directory of another peer or a group that a request means.
 func (s *Server) interpretFollowed(ctx context.Context, req FollowRequest, peers []peer.AddrInfo) (share.Meaning, error) {
-	if req.What == "" && req.Dir != "" {
+	if req.Refetch {
 		f, err := s.findFollowed(req.Dir)
 		if err != nil {
 			return share.Meaning{}, err

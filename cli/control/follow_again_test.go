@@ -37,7 +37,7 @@ func TestFollowingAgainContinuesInTheSameFolder(t *testing.T) {
 	if err := os.Remove(file); err != nil {
 		t.Fatal(err)
 	}
-	must(client.Follow(t.Context(), FollowRequest{Dir: first}, ignoreEvent))(t)
+	must(client.Follow(t.Context(), FollowRequest{Dir: first, Refetch: true}, ignoreEvent))(t)
 	if got, err := os.ReadFile(file); string(got) != "Ann" {
 		t.Errorf("after a request with the folder alone, its missing file has %q, %v", got, err)
 	}

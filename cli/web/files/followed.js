@@ -68,7 +68,7 @@ function makeRow(dir) {
   const filesHere = h('p', { class: 'meta' })
   const copies = h('ul', { class: 'inner' })
   const refetch = button(t.getMissing, t.onThing(t.getMissing, name), async () => {
-    await post('follow', { dir: dir.dir, detached: true })
+    await post('follow', { dir: dir.dir, refetch: true, detached: true })
     stop.focus() // this button disappears
   })
   return {
