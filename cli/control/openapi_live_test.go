@@ -188,9 +188,12 @@ func (l *live) shares(t *testing.T) {
 	l.ask(l.client.HTTP, "POST", folder.PathAlike, 200, `{"things":[{"name":"a.txt","size":1}]}`)
 	l.ask(l.client.HTTP, "POST", folder.PathCompare, 200, `{"name":"a.txt","files":[{"size":1}]}a`, "Content-Type", api.ContentTypeBytes)
 	l.ask(l.client.HTTP, "POST", folder.PathUploads+"?name=dropped.txt", 200, "dropped", "Content-Type", api.ContentTypeBytes)
-	l.ask(l.client.HTTP, "POST", folder.PathUploads+"?path=trip/a.txt&batch=7", 200, "dropped", "Content-Type", api.ContentTypeBytes)
+	l.ask(l.client.HTTP, "POST", folder.PathUploads+"?path=trip/a.txt&batch=7&job=8&title=trip", 200, "dropped", "Content-Type", api.ContentTypeBytes)
+	l.ask(l.client.HTTP, "DELETE", folder.PathUploadJobs, 200, `{"job":"8"}`)
+	l.ask(l.client.HTTP, "POST", folder.PathUploadJobs+"/collect", 200, `{}`)
 	l.ask(l.client.HTTP, "DELETE", folder.PathUploads, 200, `{"batch":"7"}`)
 	l.ask(l.client.HTTP, "DELETE", folder.PathUploads, 404, `{"batch":"7"}`)
+	l.ask(l.client.HTTP, "POST", folder.PathUploads+"?path=trip/b.txt&batch=7&continues=true", 404, "dropped", "Content-Type", api.ContentTypeBytes)
 	if _, err := os.Stat(filepath.Join(l.ann.dir, "folder", "trip")); err == nil {
 		t.Error("what has come of a directory that was given up is there still")
 	}

@@ -22,7 +22,7 @@ const openAPIAbout = `HTTP and JSON between the running peer of a home and its c
 
 Each answer is one JSON object to who asks below /json, as the server of this description has it, or with the header Accept: application/json. Others get streams where an operation has x-lines: one JSON object a line, each of one of the kinds there, as it happens; an Error line ends an answer that failed. In application/vnd.p2pshare.frames, the answer to a request with stream, each Data line is followed by as many raw bytes as it says.
 
-Answers may get new fields. Nothing is changed by GET. DELETE takes its fields in the query, and programs may instead send them as the JSON object x-request-body. Contents themselves are at /b3/HASH and /name/NAME.`
+Answers may get new fields. Nothing is changed by GET. DELETE takes its fields in the query, and programs may instead send them as the JSON object x-request-body. Contents themselves are at /b3/HASH and /name/NAME. Programs on this machine need no token for /b3/HASH, unless the content is restricted.`
 
 // openAPIOf returns the complete description of the API.
 func openAPIOf(s *schemas) object {

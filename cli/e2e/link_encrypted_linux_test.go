@@ -62,3 +62,26 @@ func TestGuestDownloadsEncrypted(t *testing.T) {
 		})
 	}
 }
+
+func TestGuestReloadsAndCopiesAMessage(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "takes a browser")
+	const text = "Call \u202a+1 555 0100\u202c"
+	hosts := lab.NewNetwork(t).LAN(2)
+	ann := lab.NewPeer(t)
+	ann.Netns = hosts[0]
+	ann.Serve(t, "daemon")
+	send := ann.Start(t, "send", "--text", text, "--link")
+
+	b := lab.StartChromiumIn(t, hosts[1])
+	link := send.Await(t, "the link", func(e lab.Event) bool { return e.Text("link") != "" }).Text("link")
+	b.Open(link)
+	send.AwaitEvents(t)
+
+	b.Run(`window.isOld = true`)
+	b.Must("Page.reload", nil, nil)
+	b.Await("the message after a reload", `!window.isOld && /555 0100/.test(document.querySelector('.text')?.textContent)`)
+	b.Run(`addEventListener('copy', event => { window.copied = event.clipboardData.getData('text/plain') })`)
+	b.Enter("main button")
+	b.Await("the unchanged text", `window.copied === `+lab.QuoteJS(text))
+}

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -32,6 +33,7 @@ func TestSendOnThePage(t *testing.T) {
 	lab.WriteRandom(t, photo, 300*lab.KiB, "photo")
 	lab.WriteRandom(t, filepath.Join(ann.Dir, "p2pshare", "photo.jpg"), lab.KiB, "another") // the file must be sent under its own name anyway
 	lab.WriteRandom(t, filepath.Join(tree, "day 1", "beach.jpg"), 100*lab.KiB, "beach")
+	lab.NoError(t, os.Mkdir(filepath.Join(tree, "day 2"), 0o755))
 	b.Run(`location.hash = 'send'`)
 	b.DropFiles(photo, tree)
 	b.Await("what was dropped", `document.querySelectorAll('#chosen li').length === 2`)
@@ -42,6 +44,8 @@ func TestSendOnThePage(t *testing.T) {
 	code := strings.ToUpper(strings.ReplaceAll(b.Text(hers+`.querySelector('.code').textContent`), "-", " "))
 	b.Run(hers + `.querySelector('.give .row > :last-child').click()`)
 	scanQR(b, "#offers")
+	b.InTab(twin, func() { b.Await("the link in another tab", hers+`?.querySelector('[data-link]')`) })
+	b.Must("Page.bringToFront", nil, nil)
 	b.InTab(his, func() {
 		b.Await("his page", `document.querySelector('#line.on')`)
 		receiveOnWeb(b, code)
@@ -52,6 +56,9 @@ func TestSendOnThePage(t *testing.T) {
 	})
 	lab.CheckSameFile(t, photo, filepath.Join(folder, "photo.jpg"))
 	lab.CheckSameFile(t, filepath.Join(tree, "day 1", "beach.jpg"), filepath.Join(folder, "holiday", "day 1", "beach.jpg"))
+	if !lab.Exists(filepath.Join(folder, "holiday", "day 2")) {
+		t.Error("the empty subfolder has not arrived")
+	}
 	delivered := `document.querySelector('.past .result')?.textContent === "Delivered to Bob's laptop"`
 	b.Await("the delivery", delivered)
 	b.InTab(twin, func() {

@@ -43,7 +43,7 @@ type archiveEntry struct {
 }
 
 // AnswerAll sends several files and directories as one archive with this name. Each is stored under its own
-// name, and these names must differ. The request may pick some of them.
+// name, and these names must differ. The request may pick some of them, or entries inside them.
 func (g *Gateway) AnswerAll(w http.ResponseWriter, r *http.Request, name share.Name, all []share.Meant) {
 	g.serveWithinLimit(w, r, func() error {
 		picks, err := ParsePicks(r)
@@ -52,9 +52,18 @@ func (g *Gateway) AnswerAll(w http.ResponseWriter, r *http.Request, name share.N
 		}
 		var contents []archiveItem
 		for position, m := range all {
-			if picks.Includes(position) {
-				contents = append(contents, archiveItem{meant: m, under: string(m.Name)})
+			item := archiveItem{meant: m, under: string(m.Name)}
+			switch {
+			case picks.Includes(position):
+			case picks[position] == nil:
+				continue
+			default:
+				item.only = pickedPaths{}
+				if err := g.addPicksInside(r.Context(), item.only, picks[position], m, g.openOptions()); err != nil {
+					return err
+				}
 			}
+			contents = append(contents, item)
 		}
 		if len(contents) < len(picks) {
 			return errBadPick()
@@ -75,6 +84,9 @@ func (g *Gateway) serveArchive(w http.ResponseWriter, r *http.Request, name shar
 		err = cmp.Or(err, r.Context().Err())
 		if err == nil && files > archiveFiles {
 			err = fault.Errorf(fault.Refused, "more than %d files are too many for one archive: p2pshare get has no such limit", archiveFiles)
+		}
+		if err == nil && p.entry.Kind != share.KindDir {
+			err = g.checkAudience(r, p.meant)
 		}
 		if err == nil && !missing.addIfMissing(g, r, p) {
 			err = plan.addWithoutData(p, sum)

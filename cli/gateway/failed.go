@@ -2,6 +2,7 @@ package gateway
 
 import (
 	_ "embed"
+	"errors"
 	"html/template"
 	"io"
 	"net/http"
@@ -27,6 +28,10 @@ var failedPage string
 var failedTemplate = sync.OnceValue(func() *template.Template { return template.Must(template.New("failed").Parse(failedPage)) })
 
 func (g *Gateway) serveError(w http.ResponseWriter, r *http.Request, err error) {
+	if errors.Is(err, errNeedsLogin) {
+		findRefusal(r)(w)
+		return
+	}
 	g.serveMessage(w, r, errorHTTPStatus(err), fault.Of(err).Message)
 }
 

@@ -1,5 +1,5 @@
 // Package gateway serves shared content over HTTP, for browsers, media players, file managers and other
-// programs. It does not check access: API tokens and sessions are checked before a request arrives here.
+// programs. API tokens and sessions are checked before a request arrives here. For requests without them, see AsAnonymous.
 //
 //	GET /b3/HASH                a file, or the listing of a directory
 //	GET /b3/HASH?path=a/b.txt   a file in a directory; also as /b3/HASH/a/b.txt
@@ -179,12 +179,15 @@ func (g *Gateway) serveRequestedContent(w http.ResponseWriter, r *http.Request, 
 	if err != nil {
 		return err
 	}
+	if err := g.checkAudience(r, m); err != nil {
+		return cmp.Or(g.checkExists(r, m, o), err)
+	}
 	if isDir := m.Kind == share.KindDir || o.Path != ""; isDir && !what.ID.IsZero() && wantsDates(r, m) {
 		m = g.addDirDates(r.Context(), what, m)
 	}
-	if isByName := r.PathValue("hash") == ""; isByName || m.Kind == share.KindDir {
+	if isByName := r.PathValue("hash") == ""; isByName || m.Kind == share.KindDir || g.isRestricted(m) {
 		// Clients must check for changes before they use a cached response: a name may soon refer to other
-		// content, and listings and archives contain file times of this disk.
+		// content, listings and archives contain file times of this disk, and a login may end.
 		w.Header().Set("Cache-Control", "no-cache")
 	} else {
 		w.Header().Set("Cache-Control", "private, max-age=31536000, immutable")

@@ -125,26 +125,35 @@ func (f ListedFile) urlWith(param string) string {
 	return f.URL + "?" + param
 }
 
-// Picks has the positions of the entries that were ticked in a Listing. Names would make the URL too long.
-type Picks map[int]bool
+// Picks has the entries that were ticked in a Listing, by their positions. Names would make the URL too long. Each value has the
+// picks inside that entry, where "" is the whole entry.
+type Picks map[int][]string
 
-// ParsePicks reads the parameters "pick" of a request. Each has positions with dots between them.
+// ParsePicks reads the parameters "pick" of a request. Each has picks with dots between them. A pick such as 2/0 means the first
+// entry of the third entry.
 func ParsePicks(r *http.Request) (Picks, error) {
+	lists := r.URL.Query()["pick"]
+	if len(lists) == 0 {
+		return nil, nil
+	}
+	return groupPicks(strings.Split(strings.Join(lists, "."), "."))
+}
+
+func groupPicks(texts []string) (Picks, error) {
 	picks := Picks{}
-	for _, list := range r.URL.Query()["pick"] {
-		for text := range strings.SplitSeq(list, ".") {
-			position, err := strconv.Atoi(text)
-			if err != nil {
-				return nil, errBadPick()
-			}
-			picks[position] = true
+	for _, text := range texts {
+		first, rest, _ := strings.Cut(text, "/")
+		position, err := strconv.Atoi(first)
+		if err != nil {
+			return nil, errBadPick()
 		}
+		picks[position] = append(picks[position], rest)
 	}
 	return picks, nil
 }
 
-// Includes reports whether an entry is wanted. Without any pick, all are.
-func (p Picks) Includes(position int) bool { return len(p) == 0 || p[position] }
+// Includes reports whether a whole entry is wanted. Without any pick, all are.
+func (p Picks) Includes(position int) bool { return len(p) == 0 || slices.Contains(p[position], "") }
 
 func errBadPick() error {
 	return fault.Errorf(fault.Usage, "pick must have positions of entries in this folder, as in pick=0.4.7")
@@ -165,39 +174,28 @@ func (picked pickedPaths) includes(entry share.Path) bool {
 	return picked == nil
 }
 
-// pickPaths returns the picked entries of a directory. A pick such as 2/0 means the first entry of its third entry.
+// pickPaths returns the picked entries of a directory.
 func (g *Gateway) pickPaths(r *http.Request, m share.Meant, o share.OpenOptions) (pickedPaths, error) {
-	lists := r.URL.Query()["pick"]
-	if len(lists) == 0 {
-		return nil, nil
+	picks, err := ParsePicks(r)
+	if len(picks) == 0 {
+		return nil, err
 	}
 	if shown := r.URL.Query().Get("version"); shown != "" && shown != describeVersion(m) {
 		return nil, fault.Errorf(fault.NotFound, "the folder has changed: reload its page, and choose again")
 	}
 
 	picked := pickedPaths{}
-	picks := strings.Split(strings.Join(lists, "."), ".")
 	return picked, g.addPicks(r.Context(), picked, picks, m, o)
 }
 
 // addPicks adds the entries of the directory m that picks refer to.
-func (g *Gateway) addPicks(ctx context.Context, picked pickedPaths, picks []string, m share.Meant, o share.OpenOptions) error {
-	inside := map[int][]string{} // for each position, the picks inside that entry; "" is the whole entry
-	for _, pick := range picks {
-		first, rest, _ := strings.Cut(pick, "/")
-		position, err := strconv.Atoi(first)
-		if err != nil {
-			return errBadPick()
-		}
-		inside[position] = append(inside[position], rest)
-	}
-
-	children, err := g.findChildren(ctx, m, o, inside)
+func (g *Gateway) addPicks(ctx context.Context, picked pickedPaths, picks Picks, m share.Meant, o share.OpenOptions) error {
+	children, err := g.findChildren(ctx, m, o, picks)
 	if err != nil {
 		return err
 	}
 	for position, child := range children {
-		if slices.Contains(inside[position], "") {
+		if picks.Includes(position) {
 			picked[child.path] = true
 			continue
 		}
@@ -206,15 +204,24 @@ func (g *Gateway) addPicks(ctx context.Context, picked pickedPaths, picks []stri
 		}
 		subdir := m
 		subdir.Path = child.path
-		if err := g.addPicks(ctx, picked, inside[position], subdir, o); err != nil {
+		if err := g.addPicksInside(ctx, picked, picks[position], subdir, o); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// addPicksInside is like addPicks for one value of Picks.
+func (g *Gateway) addPicksInside(ctx context.Context, picked pickedPaths, inside []string, m share.Meant, o share.OpenOptions) error {
+	picks, err := groupPicks(inside)
+	if err != nil || m.Kind != share.KindDir {
+		return errBadPick()
+	}
+	return g.addPicks(ctx, picked, picks, m, o)
+}
+
 // findChildren returns the entries of a directory at the positions that are keys of wanted.
-func (g *Gateway) findChildren(ctx context.Context, m share.Meant, o share.OpenOptions, wanted map[int][]string) (map[int]dirRow, error) {
+func (g *Gateway) findChildren(ctx context.Context, m share.Meant, o share.OpenOptions, wanted Picks) (map[int]dirRow, error) {
 	children := map[int]dirRow{}
 	position := 0
 	err := forEachChild(g.cfg.Library.ReadChildren(ctx, m, o), m.Path, func(child dirRow) bool {

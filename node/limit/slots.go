@@ -148,7 +148,8 @@ func (q *Queue) rotateSlots(now time.Time) {
 			continue
 		}
 		f.seat.slices++
-		f.seat.leaving = f.seat.leaving || (f.seat.slices >= tenure && q.countLeavingFlows() < len(s.away))
+		isDue := f.seat.admitted && f.seat.slices >= tenure // a flow that never calls Admit has no ticket to give up
+		f.seat.leaving = f.seat.leaving || (isDue && q.countLeavingFlows() < len(s.away))
 		if waiting == 0 {
 			f.seat.since = now
 			continue

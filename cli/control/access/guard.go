@@ -52,11 +52,11 @@ func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		own, inSession = g.sessions.findByKeyOrPass(r, time.Now())
 	}
 	if e := g.checkRequest(r, inSession); e != nil {
-		if e.status == http.StatusUnauthorized && (gateway.IsDrive(r) || (takesPassword(r) && !isFromBrowser(r))) {
-			w.Header().Set("WWW-Authenticate", `Basic realm="p2pshare: the password is the API's token, as in api.token", charset="UTF-8"`)
+		if e.status != http.StatusUnauthorized || !g.mayBeAnonymous(r) {
+			e.answer(w, r)
+			return
 		}
-		api.WriteErrorStatus(w, e.status, e.Error)
-		return
+		r = gateway.AsAnonymous(r, func(w http.ResponseWriter) { e.answer(w, r) })
 	}
 	if inSession && r.URL.Path != PathLogout { // the logout itself needs its answer
 		var release func()
@@ -84,6 +84,13 @@ func isFromBrowser(r *http.Request) bool {
 type refusal struct {
 	*fault.Error
 	status int
+}
+
+func (e *refusal) answer(w http.ResponseWriter, r *http.Request) {
+	if e.status == http.StatusUnauthorized && (gateway.IsDrive(r) || (takesPassword(r) && !isFromBrowser(r))) {
+		w.Header().Set("WWW-Authenticate", `Basic realm="p2pshare: the password is the API's token, as in api.token", charset="UTF-8"`)
+	}
+	api.WriteErrorStatus(w, e.status, e.Error)
 }
 
 // checkRequest returns nil if a request is allowed. inSession is true if it has the key or a pass of a session.
@@ -122,8 +129,7 @@ func IsMutatingRequest(r *http.Request) bool {
 }
 
 func (g *guard) checkTCPRequest(r *http.Request, inSession bool) *refusal {
-	known := slices.Contains(g.hosts, r.Host)
-	if !known && !g.others.acceptsHost(r.Host) {
+	if !slices.Contains(g.hosts, r.Host) && !g.others.acceptsHost(r.Host) {
 		e := fault.Errorf(fault.Refused, "the Host header must be %s", strings.Join(g.hosts, " or "))
 		if g.others.open {
 			e = fault.Errorf(fault.Refused, "the Host header names no address of this device, and no name that is known to be its own").
@@ -135,7 +141,7 @@ func (g *guard) checkTCPRequest(r *http.Request, inSession bool) *refusal {
 		return &refusal{fault.Errorf(fault.Refused, "requests from other origins are refused"), http.StatusForbidden}
 	}
 	switch {
-	case inSession, g.needsNoToken(r, known):
+	case inSession, needsNoToken(r):
 		return nil
 	case r.Method == http.MethodPost && r.URL.Path == PathLogin && authorizationValue(r, "Code ") != "": // the login checks the code
 		return nil
@@ -169,19 +175,18 @@ func isPagePart(r *http.Request) bool {
 	return !IsMutatingRequest(r) && (isPathBelow(r.URL.Path, "/ui/") || r.URL.Path == PathQR)
 }
 
-// needsNoToken reports whether a request is allowed without a token. Clients on this machine need no token to open the web
-// interface or a shared file. Other machines get only the login page without a token, because a request for a shared file can
-// make this peer download that file. isLocalHostHeader is true if the request's Host header is one of g.hosts.
-func (g *guard) needsNoToken(r *http.Request, isLocalHostHeader bool) bool {
-	if r.Method == http.MethodOptions && r.URL.Path == "/" { // Windows sends no password with it; see gateway.IsDrive
-		return true
-	}
-	if !isLinkablePage(r) {
-		return false
-	}
+// needsNoToken reports whether a request is allowed without a token, such as that for the login page.
+func needsNoToken(r *http.Request) bool {
+	isDriveProbe := r.Method == http.MethodOptions // Windows sends no password with it; see gateway.IsDrive
+	return r.URL.Path == "/" && (isDriveProbe || isLinkablePage(r))
+}
+
+// mayBeAnonymous reports whether a request without the token may get the content that is for anybody. That is only for clients
+// on this machine, because such a request can make this peer download a file.
+func (g *guard) mayBeAnonymous(r *http.Request) bool {
 	mayBeProxy := isForwarded(r) || g.others.expectsProxy()
-	isLocal := isLocalHostHeader && isFromThisMachine(r) && !mayBeProxy
-	return r.URL.Path == "/" || (isLocal && isPathBelow(r.URL.Path, "/b3/"))
+	isLocal := slices.Contains(g.hosts, r.Host) && isFromThisMachine(r) && !mayBeProxy
+	return isLocal && isLinkablePage(r) && isPathBelow(r.URL.Path, "/b3/")
 }
 
 // isForwarded reports whether a request comes from a proxy, which may run on this machine while the client does not.

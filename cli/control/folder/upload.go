@@ -46,6 +46,7 @@ type Folder struct {
 	log       *slog.Logger
 	Uploading chan struct{} // holds a token for each upload under way
 	batches   uploadBatches
+	jobs      uploadJobs
 	Unsynced  unsyncedUploads
 
 	mu    sync.Mutex
@@ -82,6 +83,8 @@ func (f *Folder) Routes() []api.Route {
 		api.On("POST", PathAlike, api.Answers(f.listAlike)),
 		api.On("POST", PathCompare, f.serveComparison),
 		api.On("DELETE", PathUploads, api.Answers(f.cancelUploadBatch)),
+		api.On("DELETE", PathUploadJobs, api.Answers(f.endJob)),
+		api.On("POST", PathUploadJobs+"/collect", api.Answers(f.collectJobs)),
 	}
 }
 
@@ -157,6 +160,9 @@ type batch struct {
 //	path=trip/day1/a.jpg        a file of a directory
 //	batch=9f3c…                 the same text for all files of the directory
 //	for_send=true               the directory is a copy for POST /send only
+//	is_dir=true                 path is an empty directory, and the body is empty
+//	continues=true              other files of the batch have arrived, and must still be there
+//	job=41d0…&title=trip        see unfinished.go
 //
 // Files are on the disk when the answer is sent, except files of a batch. These may be written later, when
 // they are shared or sent: see unsyncedUploads. Copies for POST /send are removed after the offer.
@@ -164,6 +170,7 @@ type batch struct {
 // Each path component must follow the rules for names that other peers send. os.Root keeps the file inside
 // the folder, even if there are symbolic links.
 func (f *Folder) serveUpload(w http.ResponseWriter, r *http.Request) {
+	defer f.jobs.beginUpload(r.URL.Query())()
 	done, err := f.receiveUpload(w, r)
 	if err != nil {
 		w.Header().Set("Connection", "close") // necessary because the rest of the body is not read
@@ -191,7 +198,11 @@ func (f *Folder) receiveUpload(w http.ResponseWriter, r *http.Request) (done *Up
 	default:
 		return nil, fault.Errorf(fault.Refused, "%d uploads are under way already", UploadsMax).WithHint("wait for one of them to end").WithKey("error.many_uploads", nil)
 	}
-	dir := cmp.Or(f.batches.findBatchFolder(r.URL.Query().Get("batch")), f.Path())
+	begunIn := f.batches.findBatchFolder(r.URL.Query().Get("batch"))
+	if begunIn == "" && api.QueryFlag(r, "continues") {
+		return nil, errBatchGone()
+	}
+	dir := cmp.Or(begunIn, f.Path())
 	if dir == "" {
 		return nil, errNoFolder
 	}
@@ -220,7 +231,12 @@ func (f *Folder) receiveUpload(w http.ResponseWriter, r *http.Request) (done *Up
 		return nil, err
 	}
 	later := r.URL.Query().Get("batch") != "" && f.Unsynced.hasRoom()
-	final, _, err := share.ReceiveInto(root, share.Incoming{Path: share.Path(name), Size: r.ContentLength, Max: r.ContentLength, Unsynced: later}, api.PatientBody(w, r))
+	final := name
+	if api.QueryFlag(r, "is_dir") {
+		err = root.MkdirAll(filepath.FromSlash(name), 0o755)
+	} else {
+		final, _, err = share.ReceiveInto(root, share.Incoming{Path: share.Path(name), Size: r.ContentLength, Max: r.ContentLength, Unsynced: later}, api.PatientBody(w, r))
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -233,6 +249,10 @@ func (f *Folder) receiveUpload(w http.ResponseWriter, r *http.Request) (done *Up
 		f.Unsynced.add(done.Root)
 	}
 	return done, nil
+}
+
+func errBatchGone() error {
+	return fault.Errorf(fault.NotFound, "the upload of this folder was given up").WithHint("upload all its files again").WithKey("error.upload_given_up", nil)
 }
 
 // Make creates dir if it is the folder of this peer, or directly in it. Any other directory that a request names must

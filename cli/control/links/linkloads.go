@@ -117,9 +117,6 @@ func (t *linkLoads) newLoad(pick share.OfferPick) *linkLoad {
 // normally.
 type downloadNote func(g *linkLoad, sent sentRange, whole bool)
 
-// pickPause is how long a guest who has some of the files keeps the use of a link without a download.
-const pickPause = time.Minute
-
 // serveDownload is like serveAndRecord, for a response that may use up the link. It is refused if other guests have all uses.
 func (l *servedLink) serveDownload(w http.ResponseWriter, r *http.Request, f func(http.ResponseWriter), note downloadNote) {
 	from, _ := netip.ParseAddrPort(r.RemoteAddr)
@@ -134,13 +131,7 @@ func (l *servedLink) serveDownload(w http.ResponseWriter, r *http.Request, f fun
 	held := &holdingWriter{ResponseWriter: w, release: release, hold: func() (func(time.Duration), error) {
 		return l.contents.Library.AdmitGuest(l.offer, remoteHost(r))
 	}}
-	l.taken.serveAndRecord(held, r, f, note, func() {
-		keep := time.Duration(0)
-		if l.taken.hasSomeFiles(from.Addr()) {
-			keep = pickPause
-		}
-		held.release(keep)
-	})
+	l.taken.serveAndRecord(held, r, f, note, func() { held.release(0) })
 }
 
 // serveAndRecord calls f to answer a request. After the connection has ended, it calls note if data was sent, and then done.
@@ -177,14 +168,6 @@ func (t *linkLoads) serveAndRecord(w http.ResponseWriter, r *http.Request, f fun
 	}()
 	f(counted)
 	whole = w.Header().Get(gateway.HeaderMissing) == ""
-}
-
-// hasSomeFiles reports whether the client at an address has complete files, but not all.
-func (t *linkLoads) hasSomeFiles(from netip.Addr) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	g := t.by[from]
-	return g != nil && !g.told && g.pick.Count > 0
 }
 
 // hasDownloadedAll reports whether the client at an address has downloaded everything that the link serves.

@@ -67,6 +67,19 @@ func (l *servedLink) holdUse(w http.ResponseWriter, r *http.Request) (release fu
 	return release, err == nil
 }
 
+// requireUse is like withHashingNotice, but also refuses a guest if others keep all uses of the offer. That guest can't even look.
+func (l *servedLink) requireUse(h http.HandlerFunc) http.HandlerFunc {
+	return l.withHashingNotice(func(w http.ResponseWriter, r *http.Request) {
+		from, _ := netip.ParseAddrPort(r.RemoteAddr)
+		isTaken := l.offer != "" && l.contents.Library.IsOfferUsedByOthers(l.offer, remoteHost(r))
+		if isTaken && !l.taken.hasDownloadedAll(from.Addr()) {
+			l.respondWithNotice(w, r, http.StatusGone, "linkUsed", "askForAnother")
+			return
+		}
+		h(w, r)
+	})
+}
+
 // withUniqueNames returns items with unique names. It adds numbers to names that occur more than once.
 func withUniqueNames(items []share.Meant) []share.Meant {
 	items = slices.Clone(items)
@@ -285,6 +298,9 @@ func (l *servedLink) respondEnded(w http.ResponseWriter, r *http.Request) {
 	}
 	if l.unshared.Load() {
 		l.respondWithNotice(w, r, http.StatusGone, "noLongerShared", "askForIt")
+		return
+	}
+	if l.serveMessageAgain(w, r) {
 		return
 	}
 	title := "linkEnded"

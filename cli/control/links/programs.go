@@ -62,7 +62,7 @@ func (l *servedLink) serveProgram(w http.ResponseWriter, r *http.Request) {
 	if !l.checkPassword(w, r) {
 		return
 	}
-	l.withHashingNotice(l.serveDAV)(w, r)
+	l.requireUse(l.serveDAV)(w, r)
 }
 
 func (l *servedLink) serveDAV(w http.ResponseWriter, r *http.Request) {

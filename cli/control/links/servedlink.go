@@ -40,7 +40,6 @@ type servedLink struct {
 	host     string // the only host name that is accepted in requests
 	Url      string // with the token
 	token    string
-	cookie   string // value of the cookie
 	made     time.Time
 	expires  time.Time                    // wall-clock time, which also advances while the machine sleeps
 	told     func(*api.Received)          // called for each received file
@@ -131,9 +130,9 @@ func (l *servedLink) listenAndAddRoutes(address string, port int) error {
 	l.dav = sync.OnceValue(func() *gateway.Gateway { return l.newGateway("") })
 	l.mux.HandleFunc("GET /{$}", l.servePage)
 	l.mux.HandleFunc("POST /open", l.redeemToken)
-	l.mux.HandleFunc("GET /file", l.requireCookie(l.withHashingNotice(l.withActivity(l.serveItem))))
-	l.mux.HandleFunc("GET /file/{n}", l.requireCookie(l.withHashingNotice(l.withActivity(l.serveItem))))
-	l.mux.HandleFunc("GET /all.zip", l.requireCookie(l.withHashingNotice(l.withActivity(l.serveArchive))))
+	l.mux.HandleFunc("GET /file", l.requireCookie(l.requireUse(l.withActivity(l.serveItem))))
+	l.mux.HandleFunc("GET /file/{n}", l.requireCookie(l.requireUse(l.withActivity(l.serveItem))))
+	l.mux.HandleFunc("GET /all.zip", l.requireCookie(l.requireUse(l.withActivity(l.serveArchive))))
 	l.mux.HandleFunc("GET /ui/{file}", l.requireCookie(gateway.ServeScript))
 	l.mux.HandleFunc("GET /qr.png", l.requireCookie(l.serveQR))
 	if l.offer != "" {
@@ -295,8 +294,15 @@ func (l *servedLink) cookieName() string {
 	return "p2pshare-link-" + cmp.Or(port, "80")
 }
 
+// cookieValue depends only on the token, so that a guest stays logged in when a later process serves the link. It does not reveal
+// the token, which also decrypts the code of an offer.
+func (l *servedLink) cookieValue() string {
+	sum := sha256.Sum256([]byte("p2pshare/link-cookie/1\n" + l.token))
+	return base64.RawURLEncoding.EncodeToString(sum[:])
+}
+
 func (l *servedLink) hasCookie(r *http.Request) bool {
-	return slices.ContainsFunc(r.CookiesNamed(l.cookieName()), func(c *http.Cookie) bool { return equalSecrets(c.Value, l.cookie) })
+	return slices.ContainsFunc(r.CookiesNamed(l.cookieName()), func(c *http.Cookie) bool { return equalSecrets(c.Value, l.cookieValue()) })
 }
 
 func (l *servedLink) requireCookie(h http.HandlerFunc) http.HandlerFunc {
@@ -317,7 +323,7 @@ func (l *servedLink) servePage(w http.ResponseWriter, r *http.Request) {
 		linkTemplate().Execute(w, l.openingView(r))
 		return
 	}
-	l.withHashingNotice(l.serveItemsPage)(w, r)
+	l.requireUse(l.serveItemsPage)(w, r)
 }
 
 func (l *servedLink) serveItemsPage(w http.ResponseWriter, r *http.Request) {
@@ -393,7 +399,7 @@ func (l *servedLink) redeemToken(w http.ResponseWriter, r *http.Request) {
 		l.respondWithNotice(w, r, http.StatusForbidden, "wrongCode", "goBack")
 		return
 	}
-	http.SetCookie(w, &http.Cookie{Name: l.cookieName(), Value: l.cookie, Path: "/", HttpOnly: true,
+	http.SetCookie(w, &http.Cookie{Name: l.cookieName(), Value: l.cookieValue(), Path: "/", HttpOnly: true,
 		SameSite: http.SameSiteStrictMode, MaxAge: int(l.timeLeft().Seconds()) + 1})
 	http.Redirect(w, r, "/", http.StatusSeeOther)
 }

@@ -236,7 +236,8 @@ func (s *Server) RunLink(ctx context.Context, l *servedLink) error {
 		l.stop()
 		return nil
 	})
-	api.Serve(ctx, g, netutil.LimitListener(api.LimitAddresses(l.listener, linkConnsEach), LinkConns), l)
+	paced := s.Cfg.Contents.Library.PaceGuests(l.listener)
+	api.Serve(ctx, g, netutil.LimitListener(api.LimitAddresses(paced, linkConnsEach), LinkConns), l)
 	err := g.Wait()
 	l.recordIncompleteDownloads()
 	if l.offer != "" || (l.unshared.Load() && l.req.Port == 0) { // a port that the user has chosen must be free for the next link
@@ -337,7 +338,7 @@ func (s *Server) openLocalLink(ctx context.Context, l *servedLink, path string) 
 }
 
 func (s *Server) newLink(expires time.Time) *servedLink {
-	return &servedLink{contents: s.Cfg.Contents, machine: s.Cfg.Machine, token: rand.Text(), cookie: rand.Text(), made: time.Now(), expires: expires.Round(0),
+	return &servedLink{contents: s.Cfg.Contents, machine: s.Cfg.Machine, token: rand.Text(), made: time.Now(), expires: expires.Round(0),
 		told: func(*api.Received) {}, arrived: s.arrivals.Ring, noSpace: func(string, error) {}, stop: func() {}, end: func() {}}
 }
 

@@ -166,7 +166,7 @@ func laterFilesNote(count int64) *api.Note {
 func savedFilesNote(t share.OfferTaker) *api.Note {
 	text := receiverDisplayName(t) + " has " + t.Tally.String()
 	if t.Browsing {
-		text += "; the link still works"
+		text += "; the link still works for this guest"
 	}
 	return &api.Note{Message: text}
 }

@@ -17,6 +17,7 @@ interface CallOptions {
   tally?: { files: number, of: number }
   /** Is called if the receiver has saved only some of the files. */
   onPart?: (files: number) => void
+  onNoSpace?: () => void
   /** A text to send. */
   text?: string
   onPrepare?: (bytes: number) => void

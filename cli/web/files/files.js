@@ -1,7 +1,7 @@
 // Copies files that the user drops or chooses into the folder of the peer, because browsers
 // reveal only the content of a file, not its path.
 
-import { remove, upload } from './api.js'
+import { post, remove, upload } from './api.js'
 import { $, act, alarm, button, h, remover, setText, tell } from './dom.js'
 import { groupBy } from './groupby.js'
 import { elsewhere } from './here.js'
@@ -53,9 +53,12 @@ export function startDrop(take) {
 }
 
 /** @type {(entry: FileSystemEntry, found: () => void) => Promise<any[]>} Each file keeps the entry, which can be read again. */
-const readDropped = async (entry, found) => (await walk(entry, entry.name, found)).map(file => ({ ...file, entry }))
+async function readDropped(entry, found) {
+  const inside = await walk(entry, entry.name, found)
+  return inside.every(f => f.isDir) ? [] : inside.map(file => ({ ...file, entry }))
+}
 
-// walk returns the files of a dropped entry. An unreadable file has an error instead of its
+// walk returns the files and the empty subfolders of a dropped entry. An unreadable file has an error instead of its
 // content; the others are still processed.
 async function walk(entry, path, found) {
   try {
@@ -67,6 +70,7 @@ async function walk(entry, path, found) {
     const inside = []
     for (;;) {
       const some = await new Promise((resolve, reject) => reader.readEntries(resolve, reject))
+      if (!some.length && !inside.length) return [{ path, file: new File([], entry.name), isDir: true }]
       if (!some.length) return (await Promise.all(inside)).flat()
       inside.push(...some.map(child => walk(child, path + '/' + child.name, found)))
     }
@@ -85,25 +89,33 @@ export async function things(list, dropped) {
   if (!files.length) tell(t.noFileInIt)
   const folders = groupBy(files.filter(f => f.path.includes('/')), f => f.path.split('/')[0])
   return [...files.filter(f => !f.path.includes('/')).map(f => ({ name: f.path, files: [f] })),
-    ...[...folders].map(([name, files]) => ({ name, files, folder: true }))]
+    ...[...folders].map(([name, files]) => ({ name, ...separate(files), folder: true }))]
     .map(thing => ({ ...thing, size: sum(thing.files, f => f.file.size) }))
 }
+
+/** @type {(entries: any[]) => {files: any[], emptyDirs: any[]}} */
+const separate = entries => ({ files: entries.filter(f => !f.isDir), emptyDirs: entries.filter(f => f.isDir) })
+
+/** @type {(thing: any) => any[]} */
+const listEntries = thing => [...thing.files, ...thing.emptyDirs ?? []]
 
 const sum = (list, of) => list.reduce((all, one) => all + of(one), 0)
 
 /** @type {(thing: any) => string} identify returns the same text for a thing that is chosen twice. */
-export const identify = thing => thing.path ?? thing.files.map(({ path, file }) => [path, file.size, file.lastModified].join(' ')).sort().join('\n')
+export const identify = thing => thing.path ?? listEntries(thing).map(({ path, file, isDir }) => isDir ? path : [path, file.size, file.lastModified].join(' ')).sort().join('\n')
 
 /**
  * readAgain returns the present version of a thing, without its copy. It returns nothing if the browser refuses, as it does for a
  * file from its dialog that has changed since it was chosen.
  * @type {(thing: any) => Promise<any>}
  */
-export async function readAgain({ name, folder, files: before }) {
+export async function readAgain(earlier) {
+  const { name, folder } = earlier
+  const before = listEntries(earlier)
   const { entry } = before[0]
   const files = entry ? await readDropped(entry, () => {}) : before.map(({ path, file }) => ({ path, file }))
   const canRead = await Promise.all(files.map(({ file, error }) => error ? Promise.reject(error) : file.slice(0, 1).arrayBuffer())).then(() => true, () => false)
-  return canRead && files.length ? { name, folder, files, size: sum(files, f => f.file.size) } : undefined
+  return canRead && files.length ? { name, folder, ...separate(files), size: sum(files, f => f.file.size) } : undefined
 }
 
 // title returns a name for several files or folders.
@@ -121,25 +133,27 @@ export async function copyIn(things, row, signal, done, apart) {
   const files = things.flatMap(thing => thing.files)
   const left = []
   for (const thing of things) {
-    const missing = thing.files.filter(f => !f.copied)
+    const missing = listEntries(thing).filter(f => !f.copied)
     thing.missing = missing.length
     if (missing.length) left.push(...missing.map(f => [f, thing]))
     else done(thing)
   }
   const total = sum(things, thing => thing.size)
-  let tried = files.length - left.length
+  let tried = files.filter(f => f.copied).length
   let bytes = total - sum(left, ([f]) => f.file.size)
   const sending = new Map() // bytes sent so far, for files in progress
   const failed = []
+  const job = randomID()
   const show = () => {
     const now = bytes + sum([...sending.values()], n => n)
     row.at(files.length > 1 ? t.filesCopied(tried, files.length) : t.copying, now, total, (now + tried * fileCost) / (total + files.length * fileCost))
   }
   const copy = async (f, thing) => {
     if (f.error) throw f.error
-    if (apart || thing.folder) thing.batch ??= [...crypto.getRandomValues(new Uint8Array(16))].map(b => b.toString(16).padStart(2, '0')).join('')
+    if (apart || thing.folder) thing.batch ??= randomID()
     const values = thing.batch ? { path: (apart ? apart + '/' : '') + f.path, batch: thing.batch, for_send: apart && true } : { name: f.path, batch: 'files' }
-    const { root, path } = await upload(f.file, values, sent => { sending.set(f, sent); show() }, signal)
+    const more = { job, title: row.name, ...f.isDir && { is_dir: true }, ...thing.batch && thing.root && { continues: true } }
+    const { root, path } = await upload(f.file, { ...values, ...more }, sent => { sending.set(f, sent); show() }, signal)
     f.copied = true
     thing.root = apart ? root + path.slice(root.length).match(/^.[^/\\]*/s)[0] : root // the path inside that subdirectory
   }
@@ -153,27 +167,39 @@ export async function copyIn(things, row, signal, done, apart) {
       } catch (error) {
         signal.throwIfAborted()
         failed.push({ name: f.path, error })
+        if (error.key === 'error.upload_given_up') thing.isGivenUp = true
       }
       sending.delete(f)
       bytes += f.file.size
-      tried++
+      if (!f.isDir) tried++
       show()
-      if (!--thing.missing) done(thing)
+      if (--thing.missing) continue
+      if (thing.isGivenUp) forgetCopy(thing)
+      else done(thing)
     }
   }
-  row.things = things
   show()
   try {
     await Promise.all(Array.from({ length: copiesMax }, work))
   } catch (error) { // delete incomplete copies
     for (const thing of things.filter(isHalf)) {
       await remove('uploads', { batch: thing.batch }).catch(() => {}) // the batch may not exist yet
-      for (const f of thing.files) f.copied = false
-      thing.root = thing.batch = undefined
+      forgetCopy(thing)
     }
     throw error
+  } finally {
+    remove('uploads/jobs', { job }).catch(() => {}) // a peer that has stopped has forgotten the job
   }
   return failed
+}
+
+/** @type {() => string} */
+const randomID = () => [...crypto.getRandomValues(new Uint8Array(16))].map(b => b.toString(16).padStart(2, '0')).join('')
+
+/** @type {(thing: any) => void} After forgetCopy, the next try copies all files of a thing. */
+function forgetCopy(thing) {
+  for (const f of listEntries(thing)) f.copied = false
+  thing.root = thing.batch = thing.isGivenUp = undefined
 }
 
 const isHalf = thing => thing.batch && thing.missing > 0
@@ -194,7 +220,7 @@ export function working(list, name, stop) {
     h('div', { class: 'text' }, h('p', { class: 'title' }, h('bdi', {}, name)), bar, text), acts), why)
   list.append(element)
   const row = {
-    list, name, things: [],
+    name,
     onpart(part) {}, // called with the progress from 0 to 1
     say(what) { setText(text, what) },
     at(what, done, total, part = total && done / total) {
@@ -233,23 +259,11 @@ const failedMax = 20 // names shown in a row
 // missing describes the number of failed files.
 export const missing = failed => t.missing(failed.length)
 
-const unfinished = 'unfinished' // key in localStorage for tasks that were interrupted
-
 // start asks for confirmation when the user leaves the page during a task. After an
 // interruption, it reports the unfinished tasks.
 export function start() {
   addEventListener('beforeunload', event => { if (atWork.size) event.preventDefault() })
-  const noted = () => JSON.parse(localStorage.getItem(unfinished) ?? '[]')
-  addEventListener('pagehide', () => {
-    if (atWork.size) {
-      localStorage.setItem(unfinished, JSON.stringify([...noted(), ...[...atWork].map(row =>
-        ({ list: row.list.id, name: row.name, batches: row.things.filter(isHalf).map(thing => thing.batch) }))]))
-    }
-  })
-  const all = noted()
-  localStorage.removeItem(unfinished)
-  for (const { list, name, batches } of all) {
-    working($(list), name).fail(t.leftUnfinished, [])
-    for (const batch of batches) remove('uploads', { batch }).catch(() => {}) // delete the incomplete copy
-  }
+  post('uploads/jobs/collect', {}).then(({ jobs = [] }) => {
+    for (const job of jobs) working($(job.for_send ? 'sending' : 'sharing'), job.title).fail(t.leftUnfinished, [])
+  }, () => {}) // the next page asks again
 }

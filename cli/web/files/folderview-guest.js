@@ -7,12 +7,39 @@ import { sizes } from './visible.js'
 
 const { lang } = document.documentElement
 const form = document.getElementById('listing')
-const { archive, version, words, units, partial, remark } = form.dataset
+const { archive, version, words, units, partial, remark, unreachable } = form.dataset
 
-const entries = [...form.querySelectorAll('li')].map(row => ({
+/** @import { Entry } from './folderview-icon.js' */
+
+/** @type {(page: Document, folder?: Entry) => Entry[]} The position of an entry begins with that of its folder, as in 2/0. */
+const readEntries = (page, folder) => [...page.getElementById('listing')?.querySelectorAll('li') ?? []].map(row => ({
   ...row.dataset, name: row.dataset.name, size: row.dataset.kind === 'dir' ? 0 : Number(row.dataset.size),
-  position: row.querySelector('input').value, look: row.querySelector('a').href,
+  position: (folder ? folder.position + '/' : '') + row.querySelector('input').value, look: row.querySelector('a').getAttribute('href'),
 }))
+
+const entries = readEntries(document)
+
+/** @type {(address: string) => Promise<Document>} */
+async function fetchPage(address) {
+  const answer = await fetch(address).catch(() => { throw new Error(unreachable) })
+  const page = new DOMParser().parseFromString(await answer.text(), 'text/html')
+  if (!answer.ok) throw new Error((page.querySelector('main') ?? page.body).textContent.trim())
+  return page
+}
+
+/** @type {(folder: Entry) => Promise<Entry[]>} listInside reads the pages of a subfolder, because going there would lose the ticks. */
+async function listInside(folder) {
+  const inside = []
+  for (let address = folder.file; address;) {
+    const page = await fetchPage(address)
+    inside.push(...readEntries(page, folder))
+    address = page.querySelector('a[rel=next]')?.getAttribute('href')
+  }
+  return inside
+}
+
+/** @type {(entry: Entry, parameter: string) => string} */
+const addressWith = (entry, parameter) => entry.file + (entry.file.includes('?') ? '&' : '?') + parameter
 
 /**
  * download saves several entries as one archive, because phones allow only one download for each tap.
@@ -25,23 +52,23 @@ function download(chosen, all) {
     address.searchParams.set('pick', chosen.map(entry => entry.position).join('.'))
     address.searchParams.set('version', version)
   }
-  const isOneFile = !all && chosen.length === 1 && chosen[0].kind !== 'dir'
+  const single = !all && chosen.length === 1 && (chosen[0].kind === 'dir' ? addressWith(chosen[0], 'format=zip') : chosen[0].file)
   // Without the attribute download, a link that has ended shows its page. With it, no upload is interrupted.
   const mayUpload = document.getElementById('send') !== null
-  make('a', { ...mayUpload && { download: '' }, href: isOneFile ? chosen[0].file : address }).click()
+  make('a', { ...mayUpload && { download: '' }, href: single || address }).click()
 }
 
 const texts = textsOf(JSON.parse(words), filler(lang))
 
 form.replaceWith(folderView({
-  name: '',
+  name: document.querySelector('h1').textContent,
   words: texts,
   downloadText: count => remark.replace('{action}', texts.download(count)), // links for guests are plain HTTP
   size: sizes(lang, units.split(' ')),
-  list: () => entries,
+  list: folder => folder ? listInside(folder) : entries,
   thumbnail: entry => entry.thumbnail,
-  picture: entry => entry.file + (entry.file.includes('?') ? '&' : '?') + 'look',
+  picture: entry => addressWith(entry, 'look'),
   save: entry => { download([entry], false) },
-  address: entry => entry.look,
+  address: entry => entry.kind === 'dir' ? undefined : entry.look,
   download,
 }))

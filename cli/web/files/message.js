@@ -31,5 +31,5 @@ export function findSite(text) {
 export const messageBox = text => h('div', { class: 'text-box', tabindex: 0, role: 'group', 'aria-label': t.theMessage, dir: 'auto' },
   visibleText(text).split(webAddress).map((part, i) => i % 2 ? makeLink(part) : part))
 
-/** @type {(text: string) => HTMLElement} The button copies the visible text. */
-export const messageCopier = text => copier(visibleText(text), t.messageCopied, t.copy, t.copyMessage)
+/** @type {(text: string) => HTMLElement} The button copies the text as it was sent, without the escapes of messageBox. */
+export const messageCopier = text => copier(text, t.messageCopied, t.copy, t.copyMessage)

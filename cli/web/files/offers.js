@@ -20,7 +20,11 @@ let told // whether the list was received before
 const states = new Map() // last known state of each receiver, by offer and receiver
 let going = [] // uploads
 
-const byLink = new Set() // IDs of the offers that show their link instead of their code
+/** @type {Map<string, boolean>} the offers for which the user has chosen the link or the code in this tab */
+const byLink = new Map()
+
+/** @type {(o: {id: string, link?: string}) => boolean} An offer has a link only if the user has asked for one. */
+const showsLink = o => byLink.get(o.id) ?? !!o.link
 
 /** @type {Map<string, {name: string, file?: File}[]>} what this tab has sent, by offer. The peer keeps no copies for thumbnails. */
 const sentFiles = new Map()
@@ -30,7 +34,7 @@ export const findSentFile = (offer, name) => sentFiles.get(offer)?.find(sent => 
 
 // made immediately shows an offer that was created in this tab. files are the sources for its thumbnail.
 export function made(offer, withLink, files = []) {
-  if (withLink) byLink.add(offer.id)
+  if (withLink) byLink.set(offer.id, true)
   if (files.length) sentFiles.set(offer.id, files)
   $('offers').after($('asked')) // the newest link is on top
   offers = [offers.find(o => o.id === offer.id && !isOpen(o)) ?? { uses: offer.left, ...offer }, ...offers.filter(o => o.id !== offer.id)]
@@ -257,17 +261,19 @@ function drawProgress(bar, numbers, o, taking) {
 
 // drawCode shows the code of an offer, or its link.
 function drawCode(box, o) {
-  const shows = o ? [o.code, o.link, o.web_link, byLink.has(o.id)].join(' ') : ''
+  const shows = o ? [o.code, o.link, o.web_link, showsLink(o)].join(' ') : ''
   if (box.shows === shows) return
   box.shows = shows
   if (!o) return box.replaceChildren()
-  const linked = byLink.has(o.id) && (o.link || o.web_link)
+  const linked = showsLink(o) && (o.link || o.web_link)
   const hadFocus = box.contains(document.activeElement)
   const other = button(linked ? t.showCode : t.showLink, '', async () => {
-    if (linked) byLink.delete(o.id)
-    else byLink.add(o.id)
-    if (!o.link && !o.web_link) made(await post('offers', { id: o.id })) // a link ends if its address is gone after a restart
-    else draw()
+    byLink.set(o.id, !linked)
+    if (linked || o.link || o.sealed) return draw()
+    await post('offers', { id: o.id }).then(made, error => {
+      if (!o.web_link) throw error
+      draw() // the link for any browser needs no local network
+    })
   })
   box.replaceChildren(linked ? showLink(o, other) : showCode(o, (!o.sealed || o.web_link) && other))
   if (hadFocus) other.focus()

@@ -283,7 +283,7 @@ async function send({ to, byLink }, now, text) {
       row.fail(t.nothingSent(missing(failed)), failed, () => send({ to, byLink }, listUnsent().filter(thing => now.includes(thing)), text))
       return
     }
-    const offered = await offer(to, now, text, row, stop.signal)
+    const offered = await offer({ to, byLink }, now, text, row, stop.signal)
     chosen = chosen.filter(thing => !now.includes(thing))
     if ($('send-text').value === text) $('send-text').value = ''
     row.end()
@@ -302,12 +302,12 @@ const textMax = 16 << 10 // bytes; the same as report.OfferTextMax
 const toDevice = 7 * 86400 // in seconds; the device may be offline for days
 const byCode = 3600
 
-function offer(to, things, text, row, signal) {
+function offer({ to, byLink }, things, text, row, signal) {
   const terms = $('send-terms')
   const paths = things.map(thing => thing.path ?? thing.root)
   return post('send', { ...(paths.length && { paths }), ...(text.trim() && { text }), detached: true,
     expire_s: Number(terms.expire.value) || (to ? toDevice : byCode),
-    ...(to ? { to } : { receivers: Math.max(1, Math.round(terms.receivers.value)), link: true }) }, line => {
+    ...(to ? { to } : { receivers: Math.max(1, Math.round(terms.receivers.value)), link: byLink }) }, line => {
     if (line.event === 'progress') row.at(t.reading, line.done, line.total)
     if (line.event === 'warning') tell(said(line))
   }, signal)

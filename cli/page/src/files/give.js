@@ -30,11 +30,12 @@ export const giving = {
 }
 
 async function serveOffer (stream, offer) {
-  const { op, id, state, tally, picked } = await readLine(stream) ?? {}
+  const { op, id, state, tally, picked, no_space: noSpace } = await readLine(stream) ?? {}
   const known = offer?.id === id
   if (op === 'follow') return known ? tellStates(stream, offer) : sendLine(stream, { state: 'ended' })
   if (!['take', 'look', 'tell'].includes(op)) return sendLine(stream, { error: 'unknown op' })
   if (!known || isOver(offer)) return sendLine(stream, { error: 'no such offer, or it is over' })
+  if (op === 'tell' && noSpace) offer.onNoSpace?.()
   if (op !== 'tell') for (const item of offer.items) await sendLine(stream, { item })
   await sendLine(stream, { end: true })
   if (op !== 'look') offer.change(op === 'take' ? 'accepted' : state, tally?.files ?? picked?.count)
@@ -82,8 +83,9 @@ function nameOf (file) {
  * Offers files or a text to the computer at the other end, and returns how the offer ends: delivered,
  * declined, expired or ended. A text may also come with files, in the options. onPrepare gets the
  * number of bytes that were hashed, which comes first, and onProgress the number of bytes that were sent.
+ * onNoSpace is called when the computer stops because its disk is full. It may continue later.
  */
-export async function giveFiles (remote, what, /** @type {CallOptions} */ { alias, text = what.text, signal, onPrepare, onProgress, onPart } = {}) {
+export async function giveFiles (remote, what, /** @type {CallOptions} */ { alias, text = what.text, signal, onPrepare, onProgress, onPart, onNoSpace } = {}) {
   const files = Array.isArray(what) ? what : []
   const items = []
   const contents = new Map()
@@ -113,6 +115,7 @@ export async function giveFiles (remote, what, /** @type {CallOptions} */ { alia
     items,
     contents,
     over,
+    onNoSpace,
     state: 'waiting',
     change (state, savedFiles) {
       if (state === 'delivered' && savedFiles < items.length) onPart?.(savedFiles)

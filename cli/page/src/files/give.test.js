@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { utf8ToBytes } from '@noble/hashes/utils.js'
 import { dataProtocol, download } from './data.js'
 import { giveFiles, giving, hashFile } from './give.js'
-import { followOffer, offerProtocol, takeOffer, tellOffer } from './offer.js'
+import { ask, followOffer, offerProtocol, readLine, takeOffer, tellOffer } from './offer.js'
 import { Peer, pattern, vectors } from './testing.js'
 import { GROUP } from './tree.js'
 
@@ -104,4 +104,16 @@ test('a lost computer gets the offer again', async () => {
   assert.equal(offers[0].id, offers[1].id)
   await tellOffer(page, offers[0].id, 'declined')
   assert.equal(await given, 'declined')
+})
+
+test('a page learns that the disk of the computer is full', async () => {
+  const { remote, offers, asked, page } = computer()
+  let reports = 0
+  const given = giveFiles(remote, [file(3, 'a')], { onNoSpace: () => { reports++ } })
+  await asked
+  const { id } = offers[0]
+  await ask(page, { op: 'tell', id, state: 'waiting', no_space: true }, undefined, readLine)
+  await tellOffer(page, id, 'declined')
+  assert.equal(await given, 'declined')
+  assert.equal(reports, 1)
 })

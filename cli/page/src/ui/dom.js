@@ -33,12 +33,17 @@ export function show (...children) {
 /** Sets the title of the tab. */
 export const setTitle = text => { document.title = text + ' – p2pshare' }
 
-/** Returns a button that copies the text of an element, and the line that reports it. */
-export function copier (element, label = t.copy) {
+/** Returns a button that copies a text, and the line that reports it. The element shows that text, perhaps with escapes. */
+export function copier (element, text, label = t.copy) {
   const told = h('p', { role: 'status' })
   return [button(label, () => {
     // navigator.clipboard exists only in secure contexts
     getSelection().selectAllChildren(element)
+    document.oncopy = event => {
+      event.clipboardData.setData('text/plain', text)
+      event.preventDefault()
+    }
     setText(told, document.execCommand('copy') ? t.copied : t.notCopied)
+    document.oncopy = null
   }, { class: 'second' }), told]
 }

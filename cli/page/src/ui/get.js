@@ -19,7 +19,8 @@ const reportMax = 10_000 // milliseconds in which the sender must confirm a repo
 const separateMax = 10 // files that are saved one by one, unless the user chooses otherwise
 
 /**
- * Shows an offer, or shared content, which has no sender: { items: [{ name, kind, id }] }.
+ * Shows an offer, or shared content, which has no sender: { items: [{ name, kind, id }] }. A message that has arrived before
+ * needs no remote.
  */
 export function showOffer (remote, offer) {
   const { items = [], text } = offer
@@ -34,12 +35,12 @@ export function showOffer (remote, offer) {
     count > 0 && from && h('p', { class: 'from' }, ...t.from(h('bdi', {}, from))),
     h('h1', {}, title),
     count > 0 && about,
-    message && [message, ...copier(message)],
+    message && [message, ...copier(message, text)],
     count > 1 && h('label', { class: 'check' }, zip, ' ', t.asZip),
     count > 0 && downloader(remote, offer, { about, zip: count > 1 && zip }),
     offer.uses === 1 && h('p', { class: 'quiet' }, t.worksOnce)
   )
-  if (count === 0) tellDelivered(remote, offer.id).then(() => remote.close())
+  if (count === 0 && remote) tellDelivered(remote, offer.id).then(() => remote.close())
 }
 
 // Returns the files, the button for the download, and everything that shows its progress.

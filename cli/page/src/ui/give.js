@@ -130,6 +130,10 @@ export async function sendTo (remote, computer, { files, text }) {
       text,
       signal: stop.signal,
       onPart (saved) { part = t.onlyFiles(saved, files.length) },
+      onNoSpace () {
+        enter(t.noSpaceThere)
+        progress.element.hidden = true
+      },
       onPrepare (bytes) {
         progress.update(bytes, total)
         if (bytes < total) return
@@ -150,7 +154,8 @@ export async function sendTo (remote, computer, { files, text }) {
   if (good) computer.sent?.()
   state.className = part ? 'warn' : good ? 'good' : ''
   setText(state, good ? part || t.arrived + ' ' + t.close : result === 'cancelled' ? t.cancelled : '')
-  if (!good && result !== 'cancelled') setText(alarm, result === 'declined' ? t.declined(name) : result instanceof Error ? explain(result) : t.stopped)
+  const refusal = phase === t.noSpaceThere ? phase : t.declined(name)
+  if (!good && result !== 'cancelled') setText(alarm, result === 'declined' ? refusal : result instanceof Error ? explain(result) : t.stopped)
   if (!good) after.append(button(t.again, () => showGiving(remote, computer, { files, text })))
   else if (computer.sent || computer.uses > 1) after.append(button(t.sendMore, () => showGiving(remote, computer), { class: 'second' }))
   else remote.close()

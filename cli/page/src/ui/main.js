@@ -13,7 +13,7 @@ import { sendTo, showGiving } from './give.js'
 import { lang, t } from './lang.js'
 import { dropShared, isBuiltIn, register, takeShared } from './phone.js'
 import { showStart } from './start.js'
-import { computers, remember, secretFor, tidyLinks } from './store.js'
+import { computers, findMessage, keepMessage, remember, secretFor, tidyLinks } from './store.js'
 
 const patience = 8000 // milliseconds after which the page says what may be missing
 
@@ -52,7 +52,12 @@ async function whenAllowed (then) {
 async function openLink (fragment) {
   const link = parseLink(fragment)
   if (!link.peers.length) throw fail('no-peers', 'the link has no addresses for browsers')
-  const identity = identityOf(secretFor(fragment, () => newIdentity().secret))
+  const message = findMessage(fragment)
+  if (message) return showOffer(undefined, message)
+
+  // The sender's addresses may differ when the link is opened again, and only the same identity gets the rest of the files.
+  const subject = link.code ? link.code + '/' + link.peers[0].id : fragment
+  const identity = identityOf(secretFor(subject, () => newIdentity().secret))
   const remote = await connect(link.peers, { identity, protocols: giving.protocols })
   try {
     if (!link.code) return showOffer(remote, { items: [{ name: link.name ?? link.id.slice(3, 15), kind: link.dir ? 'dir' : 'file', id: link.id }] })
@@ -60,6 +65,7 @@ async function openLink (fragment) {
     const stream = await remote.open('/p2pshare/code/1')
     let offer = await proveCode(stream, keys ? keys.code : link.code, { self: identity.id, remote: remote.id })
     if (keys) offer = openOffer(offer, keys.note)
+    if (!offer.receive && offer.count === 0) keepMessage(fragment, offer)
     if (!offer.receive) return showOffer(remote, offer)
     const computer = { id: remote.id, name: offer.alias, link: fragment, secret: identity.secret }
     const known = computers().some(c => c.id === remote.id)
@@ -104,6 +110,6 @@ if (token) offerUnencrypted(token)
 if (fragment && isBuiltIn(navigator)) {
   // Opening the link would make this browser its receiver, and no other could use it then.
   const link = h('p', { class: 'text' }, location.href)
-  show(h('h1', {}, t.builtIn), h('p', {}, t.builtInHelp), link, copier(link, t.copyLink), button(t.openHere, open, { class: 'second' }))
+  show(h('h1', {}, t.builtIn), h('p', {}, t.builtInHelp), link, copier(link, location.href, t.copyLink), button(t.openHere, open, { class: 'second' }))
 } else if (fragment) open()
 else showHome()

@@ -5,6 +5,7 @@ import { size, span, t } from './lang.js'
 import { newMeter } from './meter.js'
 
 const often = 300 // milliseconds between two changes of the numbers
+const stalled = 10_000 // milliseconds without progress after which the speed and the remaining time are no longer shown
 
 /** Returns { element, reset, update }. The element is hidden until the first update. */
 export function newProgress (label) {
@@ -15,6 +16,7 @@ export function newProgress (label) {
   let drawn = -Infinity
   let done = 0
   let total = 0
+  let stall
 
   function draw () {
     drawn = performance.now()
@@ -31,6 +33,7 @@ export function newProgress (label) {
     /** Measures the speed anew, for example after a pause. */
     reset () {
       meter.reset()
+      clearTimeout(stall)
       if (!element.hidden) draw()
     },
 
@@ -38,6 +41,8 @@ export function newProgress (label) {
     update (...now) {
       [done, total] = now
       meter.add(done)
+      clearTimeout(stall)
+      stall = setTimeout(() => setText(numbers, t.ofTotal(size(done), size(total))), stalled)
       if (element.hidden || performance.now() - drawn > often) draw()
     }
   }

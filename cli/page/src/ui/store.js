@@ -46,6 +46,23 @@ export function secretFor (link, make, now = Date.now()) {
   return secret
 }
 
+/**
+ * Keeps the message of a link until this tab is closed. Showing it uses up the link, so a reload would lose it.
+ * @type {(link: string, offer: object) => void}
+ */
+export function keepMessage (link, offer) {
+  try {
+    sessionStorage.setItem(link, JSON.stringify(offer))
+  } catch {} // no storage, or it is full
+}
+
+/** @type {(link: string) => object | null | undefined} */
+export function findMessage (link) {
+  try {
+    return JSON.parse(sessionStorage.getItem(link))
+  } catch {} // no storage
+}
+
 /** Returns the remembered computers: { id, name, link, secret }. */
 export const computers = () => (read('p2pshare.computers') ?? []).map(c => ({ ...c, secret: toBytes(c.secret) }))
 

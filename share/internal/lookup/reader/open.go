@@ -314,6 +314,21 @@ func (op *Opener) openContent(ctx context.Context, m Resolved, o Options) (*Read
 	return r, nil
 }
 
+// IsForAnybody reports whether access.Rules.IsForAnybody accepts m, and the directory in which it was found.
+func (op *Opener) IsForAnybody(m Resolved) (bool, error) {
+	if m.origin.sealed != nil {
+		return false, nil
+	}
+
+	if dir := m.origin.within; !dir.IsZero() {
+		isOpen, err := op.Access.IsForAnybody(dir, m.origin.Scope)
+		if !isOpen || m.Size == 0 { // an empty file equals all others, and reveals nothing
+			return isOpen, err
+		}
+	}
+	return op.Access.IsForAnybody(m.ID, m.origin.Scope)
+}
+
 // IsLocal reports whether a file with this content ID is on this machine, unchanged and readable.
 func (op *Opener) IsLocal(ctx context.Context, id content.ID) bool {
 	h, _, err := op.openLocal(ctx, id)

@@ -248,8 +248,8 @@ func (e *cacheEntry) findSourcesAndKind(ctx context.Context, sources *fetch.Sour
 		if err != nil {
 			return err
 		}
+		e.restrictTo(found.Scope) // first, because Resolve returns the scope as soon as the kind is known
 		e.setKind(found.Kind, found.Name)
-		e.restrictTo(found.Scope)
 	} else {
 		for _, p := range h.peers {
 			sources.TryPeer(ctx, p)

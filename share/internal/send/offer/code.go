@@ -172,8 +172,10 @@ func (s *sentOffer) checkAdmission(p peer.ID, byToken bool) error {
 		return ErrCodeExpired
 	case !s.State.Open():
 		return errCodeUsed
-	case s.hasAdmitted(p), s.hasFreeSlot(), s.findPausingGuest() != "", s.findIdleReceiver() >= 0:
+	case s.hasAdmitted(p), s.hasFreeSlot(), s.findPausingGuestAt(p) >= 0, s.findIdleReceiver() >= 0:
 		return nil
+	case s.isUsedByPickers():
+		return errCodeUsed
 	case (slices.ContainsFunc(s.Takers, mayReleaseSlot) || s.countGuests() > 0) && !s.hasExpired():
 		return ErrCodeBusy
 	}
@@ -196,7 +198,7 @@ func (s *sentOffer) admitOrCountWrongCode(p peer.ID, right, byToken bool) (left 
 		return s.countTriesLeft(p, byToken), nil
 	}
 	delete(s.listed, p)
-	if !s.hasAdmitted(p) {
+	if !s.hasAdmitted(p) && !s.moveSlotToPeer(p) {
 		taker := report.OfferTaker{Peer: p, State: report.OfferAccepted, At: makeTimestamp()}
 		for _, n := range d.cfg.Node.Neighbors() {
 			if n.ID == p {

@@ -17,21 +17,17 @@ type reservation struct {
 	until   time.Time // the guest keeps the slot until then, also without a transfer
 }
 
-// countGuests returns how many of the slots in s.Left are reserved.
+// countGuests returns how many of the slots in s.Left are reserved, or belong to guests who have picked files.
 func (s *sentOffer) countGuests() int {
 	maps.DeleteFunc(s.guests, func(_ string, r *reservation) bool { return r.running == 0 && !time.Now().Before(r.until) })
-	return len(s.guests)
-}
 
-// findPausingGuest returns the address of a guest who keeps a slot between two downloads, or "". A peer may take that slot, because
-// a user may save one file on a phone, and then type the code on a computer. A guest of a request has sent files, and so keeps it.
-func (s *sentOffer) findPausingGuest() string {
-	for address, r := range s.guests {
-		if r.running == 0 && !s.Receive && !s.hasExpired() {
-			return address
+	n := len(s.guests)
+	for _, t := range s.Takers {
+		if t.Peer == "" && isPicker(t) && s.guests[t.Alias] == nil {
+			n++
 		}
 	}
-	return ""
+	return n
 }
 
 // AdmitGuest reserves a slot of an open offer or request for one transfer of a guest. After the transfer, call release with the
@@ -60,7 +56,8 @@ func (d *Desk) AdmitGuest(id, address string) (release func(keep time.Duration),
 
 // reserveSlot returns the reservation of a guest, or makes one. It returns nil if there is no slot for it.
 func (s *sentOffer) reserveSlot(address string) *reservation {
-	isFree := s.hasFreeSlot()
+	s.moveSlotToGuest(address)
+	isFree := s.hasFreeSlot() || s.findPickingGuest(address) >= 0
 	if r := s.guests[address]; r != nil {
 		return r
 	}
@@ -86,18 +83,20 @@ func (d *Desk) RecordBrowserDownload(id, address string) error {
 	}
 	s.changeAndMaybeFinish(func() report.OfferState {
 		delete(s.guests, address)
-		s.takeFreeOrIdleSlot() // without a slot, the browser has downloaded the offer in addition to the other receivers
 		s.putBrowser(report.OfferTaker{Alias: address, State: report.OfferDelivered})
+		s.takeFreeOrIdleSlot() // without a slot, the browser has downloaded the offer in addition to the other receivers
 		return s.endStateIfUsedUp()
 	})
 	return nil
 }
 
 // RecordBrowserPick records that the browser at the given address has some files of an offer, or has only looked at them.
-// That uses no slot.
+// Looking needs no slot.
 func (d *Desk) RecordBrowserPick(id, address string, picked report.OfferPick) error {
 	return d.withOpenOffer(id, func(s *sentOffer) error {
-		s.putBrowser(report.OfferTaker{Alias: address, State: report.OfferWaiting, Browsing: true, Picked: picked})
+		if picked.Count > 0 || s.findPickingGuest(address) < 0 {
+			s.putBrowser(report.OfferTaker{Alias: address, State: report.OfferWaiting, Browsing: true, Picked: picked})
+		}
 		return nil
 	})
 }

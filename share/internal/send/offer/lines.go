@@ -47,6 +47,8 @@ type message struct {
 	Picked   report.OfferPick `json:"picked,omitzero"`    // with the State of a receiver that has saved only a part
 	Browsing bool             `json:"browsing,omitempty"` // in opTake and opTell: the receiver downloads nothing until its user chooses
 
+	NoSpace bool `json:"no_space,omitempty"` // in opTell, to the sender for a request: the download has stopped because the disk is full
+
 	// only for opLeave
 	Number    string `json:"number,omitempty"`    // number of the long code
 	Verifier  string `json:"verifier,omitempty"`  // see seal.CodeKeys

@@ -228,6 +228,18 @@ func (s *sentOffer) recordOfferArrival(p peer.ID) (end report.OfferState) {
 	return report.OfferDelivered
 }
 
+// ReportFullDisk tells the sender of an offer for a request why its files do not arrive. Such a sender may be a web page, which has
+// no other way to learn it.
+func (d *Desk) ReportFullDisk(ctx context.Context, o report.Offer) {
+	if o.Request == "" {
+		return
+	}
+
+	stop := d.newStateReport(o.ID, report.OfferWaiting)
+	stop.NoSpace = true
+	d.notifyPeer(ctx, o.From, stop)
+}
+
 // Refuse reports to the peer that made the request or offer r that this peer declines it.
 func (d *Desk) Refuse(ctx context.Context, r report.Offer) {
 	d.notifyPeer(ctx, r.From, d.newStateReport(r.ID, report.OfferDeclined))

@@ -33,6 +33,8 @@ type sentOffer struct {
 	Former []report.OfferTaker `json:"former,omitempty"`
 	Stored *sealedFiles        `json:"stored,omitempty"` // what the holder of a sealed offer stores; nil: the offer is not sealed, or has ended
 
+	PickedAt map[string]string `json:"picked_at,omitempty"` // IP addresses of the peers that have picked files, by peer ID; see pickers.go
+
 	Folder *report.OfferedFolder `json:"folder,omitempty"`  // stores Offer.Sync
 	OfLink bool                  `json:"of_link,omitempty"` // stores Offer.ForLink
 
@@ -173,8 +175,8 @@ func (d *Desk) Sent() (all []report.Offer) {
 		}
 		o := s.asKind().offerForDisplay()
 		o.Uses = s.countUses()
-		if o.Left == 0 && !o.Receive && o.State.Open() && s.findIdleReceiver() >= 0 {
-			o.Left = 1 // the code still works for another peer
+		if o.Left == 0 && !o.Receive && o.State.Open() && (s.findIdleReceiver() >= 0 || s.isUsedByPickers()) {
+			o.Left = 1 // the code still works for another peer, or for the rest of the files
 		}
 		all = append(all, o)
 	}
@@ -275,6 +277,9 @@ func (s *sentOffer) recordReport(p peer.ID, m message) {
 		t.Alias = cmp.Or(names.Escape(alias[:min(len(alias), aliasMax)]), t.Alias)
 		t.Tally = s.judgeReport(*t, m)
 		applyPick(t, m)
+		if m.Picked.Count > 0 && s.hasOwnCode() {
+			s.recordPickerAddress(p)
+		}
 		end = s.asKind().applyReceiverState(t, state)
 		hasFinished := t.State != before.State && !t.State.Open()
 		if hasFinished || t.Tally != before.Tally || t.Picked != before.Picked {
@@ -384,6 +389,7 @@ func (s *sentOffer) finishOffer(state report.OfferState) error {
 	s.Shares = nil
 	s.items = nil
 	s.Former = nil
+	s.PickedAt = nil
 	s.sent = nil
 	err := d.saveOffers()
 	if err == nil {

@@ -11,17 +11,14 @@ import (
 // A peer that proves the code gets one of the slots of the offer, and is then in
 // Takers. While it transfers nothing, another peer that proves the code can take its slot. This happens if a user
 // types the code on the wrong computer, or looks at a link on a phone first. The first peer moves to the list Former. When
-// it begins to transfer, it gets a slot again in the same way, without proving the code again.
+// it begins to transfer, it gets a slot again in the same way, without proving the code again. A peer that has saved
+// some files keeps its slot; see pickers.go.
 
 // formerMax is the maximum length of the list Former. Peers that are no longer in the list must prove the code again.
 const formerMax = 32
 
-// takeFreeOrIdleSlot uses a free slot of the offer, or that of a guest or peer that transfers nothing now. It returns false if
-// there is none.
+// takeFreeOrIdleSlot uses a free slot of the offer, or that of a peer that transfers nothing now. It returns false if there is none.
 func (s *sentOffer) takeFreeOrIdleSlot() (ok bool) {
-	if !s.hasFreeSlot() {
-		delete(s.guests, s.findPausingGuest())
-	}
 	if !s.hasFreeSlot() && !s.freeIdleSlot() {
 		return false
 	}
@@ -53,14 +50,17 @@ func (s *sentOffer) addReceiver(t report.OfferTaker) {
 	s.Takers = append(slices.DeleteFunc(s.Takers, same), t)
 }
 
-// findIdleReceiver returns the index of a peer in s.Takers that has proved the code, but transfers nothing now, or -1.
+// findIdleReceiver returns the index of a peer in s.Takers that has proved the code, but has picked nothing and is idle, or -1.
 func (s *sentOffer) findIdleReceiver() int {
 	if s.To != "" || s.hasExpired() {
 		return -1
 	}
-	return slices.IndexFunc(s.Takers, func(t report.OfferTaker) bool {
-		return holdsSlot(t) && !s.mayHaveAll(t) && s.watchers[t.Peer] == 0 && !s.desk.cfg.Giving(t.Peer) && !s.awaitsFilesOf(t.Peer)
-	})
+	return slices.IndexFunc(s.Takers, func(t report.OfferTaker) bool { return s.isIdle(t) && !isPicker(t) })
+}
+
+// isIdle reports whether t is a peer that has a slot, but transfers nothing now.
+func (s *sentOffer) isIdle(t report.OfferTaker) bool {
+	return holdsSlot(t) && !s.mayHaveAll(t) && s.watchers[t.Peer] == 0 && !s.desk.cfg.Giving(t.Peer) && !s.awaitsFilesOf(t.Peer)
 }
 
 func findPeer(list []report.OfferTaker, p peer.ID) *report.OfferTaker {
@@ -88,6 +88,9 @@ func (s *sentOffer) keepOrRegainSlot(p peer.ID) (hasSlot bool) {
 	former := findPeer(s.Former, p)
 	if s.hasReceiver(p) || former == nil || !s.State.Open() {
 		return s.hasReceiver(p)
+	}
+	if s.moveSlotToPeer(p) {
+		return true
 	}
 	t := report.OfferTaker{Peer: p, Alias: former.Alias, State: report.OfferAccepted, At: makeTimestamp(), Picked: former.Picked, Tally: former.Tally}
 	if former.Browsing {
