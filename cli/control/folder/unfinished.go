@@ -42,7 +42,7 @@ type CollectJobsRequest struct{}
 
 // EndJobRequest is the body of DELETE /uploads/jobs.
 type EndJobRequest struct {
-	Job string `json:"job"` // value of the query parameter "job" with which the files were uploaded
+	Job string `json:"job,omitempty"` // value of the query parameter "job" with which the files were uploaded
 }
 
 // uploadJobs is safe for concurrent use. The zero value has no job.
