@@ -30,17 +30,6 @@ function fill(element, attributes, children) {
   return element
 }
 
-// remember keeps the user's choice in a list or a box in this browser.
-export function remember(field) {
-  const key = 'choice-' + field.name
-  const what = field.type === 'checkbox' ? 'checked' : 'value'
-  const kept = localStorage.getItem(key)
-  const usual = field[what]
-  if (kept !== null) field[what] = JSON.parse(kept)
-  if (field.selectedIndex < 0) field[what] = usual // the stored choice no longer exists
-  field.addEventListener('change', () => localStorage.setItem(key, JSON.stringify(field[what])))
-}
-
 // setText sets the text only if it differs, because screen readers announce each change.
 export function setText(element, text) {
   if (element.textContent !== text) element.textContent = text

@@ -6,7 +6,7 @@ import { act, h } from './dom.js'
 import { t } from './lang.js'
 import * as library from './library.js'
 
-/** @typedef {{id: string, state: string, what?: string, content?: string, path?: string}} Download */
+/** @typedef {{id: string, state: string, what?: string, content?: string, path?: string, row?: string}} Download */
 
 /** @type {Download[]} */
 let complete = []
@@ -14,8 +14,8 @@ let complete = []
 /** @param {Download[]} downloads */
 export function setDownloads(downloads) { complete = downloads.filter(one => one.state === 'done' && one.content) }
 
-/** @type {(row: {action: string, batch?: object, items?: {path?: string}[]}) => Download | undefined} The switch is for a single download. */
-export const findOnward = row => complete.find(one => row.action === 'download' && !row.batch && one.path === row.items[0].path)
+/** @type {(row: {id: string, action: string, batch?: object}) => Download | undefined} The switch is for a single download. */
+export const findOnward = row => complete.find(one => row.action === 'download' && !row.batch && one.row === row.id)
 
 /** @type {(one: Download) => {element: HTMLElement, update: () => void}} */
 export function makeOnward(one) {
