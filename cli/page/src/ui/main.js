@@ -97,7 +97,7 @@ function offerUnencrypted (token) {
   document.querySelector('main').after(h('aside', {}, leave))
 }
 
-document.getElementById('too-old').remove()
+document.querySelector('body > p').remove() // the sentence for browsers that don't get here
 document.documentElement.lang = lang
 if (location.protocol === 'http:' && !isSecureContext) document.body.append(h('footer', {}, t.plainHTTP))
 addEventListener('hashchange', () => location.reload())
