@@ -112,10 +112,12 @@ func (w twins) post(path, body string) {
 }
 
 func TestTwinsOfAShareStay(t *testing.T) {
-	w := startTwins(t)
+	t.Parallel()
+	ns := lab.NewNetwork(t).LAN(1)[0] // a link needs a local network
+	w := twins{T: t, ann: newOwner(t, lab.StartChromiumIn(t, ns), habit{"en", laptop}, lab.NewLANPeer(t, ns), "ann-laptop")}
 	path, all := w.writeFolders(w.ann)
 	for _, folder := range all {
-		w.ann.peer.Must(t, "add", "--force", folder)
+		w.ann.peer.Must(t, "add", folder)
 		if folder != path {
 			w.post("serve-link", fmt.Sprintf(`{ share: %q, detached: true }`, folder))
 		}
@@ -228,20 +230,24 @@ func TestTwinsOfADeviceStay(t *testing.T) {
 	w.check(w.press(rowWithKey("#blocks", ids[1]), "Unblock"), "block "+ids[1])
 }
 
+// withoutFlags returns the peer for commands that take no network flags.
+func withoutFlags(p *lab.Peer) *lab.Peer { return &lab.Peer{Home: p.Home, Dir: p.Dir, Env: p.Env} }
+
 func TestTwinsOfAPinAndOfAMemberStay(t *testing.T) {
 	w := startTwins(t)
 	namesake, twin := w.startNamesake()
 	bob := w.bob.daemon.ID()
 	path, all := w.writeFolders(w.ann)
+	ann := withoutFlags(w.ann.peer)
 	for group, folders := range map[string][]string{"home": {all[1], path, all[4]}, "club": {all[0]}, "work": {path}} {
-		w.ann.peer.Must(t, "group", "create", group)
+		ann.Must(t, "group", "create", group)
 		for _, folder := range folders {
-			w.ann.peer.Must(t, "pin", "--group", group, folder)
+			ann.Must(t, "pin", "--group", group, folder)
 		}
 	}
 	for _, group := range []string{"home", "work"} {
 		for _, member := range []*lab.Peer{w.bob.peer, namesake} {
-			member.Must(t, "group", "join", w.ann.peer.Must(t, "group", "invite", "--group", group).Text("token"))
+			withoutFlags(member).Must(t, "group", "join", ann.Must(t, "group", "invite", "--group", group).Text("token"))
 		}
 	}
 	w.ann.pressAll("Sharing", "Groups")
