@@ -161,7 +161,8 @@ func (a *addJob) hashFileForPin(ctx context.Context, s *report.Share, info fs.Fi
 func (a *addJob) isWorthSettingAside(ctx context.Context, err error) bool {
 	_, isRestricted := errors.AsType[*restrictedError](err)
 	isOfJob := ctx.Err() != nil || errors.Is(err, catalog.ErrChanged)
-	return a.backup != nil && !isRestricted && !isOfJob && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, report.ErrNotShareable)
+	isLasting := isRestricted || errors.Is(err, fs.ErrNotExist) || errors.Is(err, report.ErrNotShareable)
+	return a.backup != nil && !isOfJob && !isLasting
 }
 
 func (ad *Adder) removeCopiesOf(r catalog.Record) {
