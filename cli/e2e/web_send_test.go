@@ -44,6 +44,8 @@ func TestSendOnThePage(t *testing.T) {
 	code := strings.ToUpper(strings.ReplaceAll(b.Text(hers+`.querySelector('.code').textContent`), "-", " "))
 	b.Run(hers + `.querySelector('.give .row > :last-child').click()`)
 	scanQR(b, "#offers")
+	b.InTab(twin, func() { b.Await("the link in another tab", hers+`?.querySelector('[data-link]')`) })
+	b.Must("Page.bringToFront", nil, nil)
 	b.Run(`window.isOld = true; setTimeout(() => location.reload())`)
 	b.Await("the link after a reload", `!window.isOld && `+hers+`?.querySelector('[data-link]')`)
 	b.InTab(his, func() {

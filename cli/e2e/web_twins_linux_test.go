@@ -28,11 +28,12 @@ func startTwins(t *testing.T) twins {
 	return twins{t, ann, bob}
 }
 
-// writeFolders returns a folder between its twins, so that a search from either end of a list finds a twin first.
-func (w twins) writeFolders(o *owner) (pressed string, all []string) {
-	for i, folder := range []struct{ name, seed string }{{"docs", "other"}, {"copy", "same"}, {"docs", "same"}, {"docs", "third"}, {"again", "same"}} {
-		path := o.path(fmt.Sprint("place", i), folder.name)
-		lab.WriteRandom(w, filepath.Join(path, "plan.txt"), 1000, folder.seed)
+// writeTwins returns a path between its twins, so that a search from either end of a list finds a twin first. They are
+// files, or folders with the file inner.
+func (w twins) writeTwins(inner string) (pressed string, all []string) {
+	for i, twin := range []struct{ name, seed string }{{"docs", "other"}, {"copy", "same"}, {"docs", "same"}, {"docs", "third"}, {"again", "same"}} {
+		path := w.ann.path(fmt.Sprint("place", i), twin.name)
+		lab.WriteRandom(w, filepath.Join(path, inner), 1000, twin.seed)
 		all = append(all, path)
 	}
 	return all[2], all
@@ -115,11 +116,11 @@ func TestTwinsOfAShareStay(t *testing.T) {
 	t.Parallel()
 	ns := lab.NewNetwork(t).LAN(1)[0] // a link needs a local network
 	w := twins{T: t, ann: newOwner(t, lab.StartChromiumIn(t, ns), habit{"en", laptop}, lab.NewLANPeer(t, ns), "ann-laptop")}
-	path, all := w.writeFolders(w.ann)
-	for _, folder := range all {
-		w.ann.peer.Must(t, "add", folder)
-		if folder != path {
-			w.post("serve-link", fmt.Sprintf(`{ share: %q, detached: true }`, folder))
+	path, all := w.writeTwins("")
+	for _, file := range all {
+		w.ann.peer.Must(t, "add", file)
+		if file != path {
+			w.post("serve-link", fmt.Sprintf(`{ share: %q, detached: true }`, file))
 		}
 	}
 	w.ann.press("Sharing")
@@ -135,13 +136,13 @@ func TestTwinsOfAShareStay(t *testing.T) {
 		w.ann.press("Save")
 	}, share, link)
 
-	lab.WriteRandom(t, filepath.Join(path, "plan.txt"), 2000, "edited")
-	w.ann.turn().Run(`import('/ui/library.js').then(library => library.load())`)
+	lab.WriteRandom(t, path, 2000, "edited")
+	w.ann.peer.Run(t, "verify", path) // notices the edit
 	w.check(w.press(row, "Share again…", "Share"), share)
 
 	moved := w.ann.path("moved")
 	lab.NoError(t, os.Rename(path, moved))
-	w.ann.turn().Run(`import('/ui/library.js').then(library => library.load())`)
+	w.ann.peer.Run(t, "verify", path)
 	w.check(func() {
 		w.press(row, "Find it…")()
 		typePath(w.ann.turn(), moved)
@@ -184,7 +185,7 @@ func TestTwinsOfAFollowedFolderStay(t *testing.T) {
 
 func TestTwinsOfASyncedFolderStay(t *testing.T) {
 	w := startTwins(t)
-	path, all := w.writeFolders(w.ann)
+	path, all := w.writeTwins("plan.txt")
 	for i, folder := range all {
 		code := w.ann.peer.Must(t, "sync", folder).Text("code")
 		w.bob.peer.Must(t, "sync", code, w.bob.path(fmt.Sprint("synced", i)))
@@ -237,7 +238,7 @@ func TestTwinsOfAPinAndOfAMemberStay(t *testing.T) {
 	w := startTwins(t)
 	namesake, twin := w.startNamesake()
 	bob := w.bob.daemon.ID()
-	path, all := w.writeFolders(w.ann)
+	path, all := w.writeTwins("plan.txt")
 	ann := withoutFlags(w.ann.peer)
 	for group, folders := range map[string][]string{"home": {all[1], path, all[4]}, "club": {all[0]}, "work": {path}} {
 		ann.Must(t, "group", "create", group)

@@ -90,6 +90,8 @@ function makeRow(l) {
 // close ends a link before it expires.
 export async function close(l) {
   await remove('serve-link', { url: l.url })
+  served = served.filter(other => other.url !== l.url) // until the next event, Link would show the closed one
+  draw()
   tell(t.linkClosed(nameOf(l)))
 }
 
