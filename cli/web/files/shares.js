@@ -110,9 +110,10 @@ function makeRow(share) {
       const watch = share.watch
       const fileProblem = share.kind !== 'dir' && share.problems?.[0] // the file has grown
       const outdated = share.state === 'modified' || fileProblem
+      const isIdle = share.own && ['stopped', 'held_back'].includes(share.standing)
       setTarget(link, share, name)
       save.href = link.href + (share.kind === 'dir' ? '&format=zip' : '')
-      setChildren(main, ...gone ? [!share.owner && locate] : [outdated && !share.owner && anew, give, link, elsewhere && link.textContent !== save.textContent && save, share.own && access])
+      setChildren(main, ...gone ? [!share.owner && locate] : [(outdated || isIdle) && !share.owner && anew, give, link, elsewhere && link.textContent !== save.textContent && save, share.own && access])
       setChildren(others, !gone && reveal, !fileProblem && share.problem_count && leftOut, reachable && shut, stop)
       const lines = [...describeEnded(share.path), ...describeUploads(share.path)]
       keyed(uploads, lines, line => line, line => ({ element: h('p', { class: 'meta' }, line) }))

@@ -46,7 +46,7 @@ const (
 	HomesFile  = "user-homes.json"
 
 	LastAudienceFile = "last-audience.json"
-	ElsewhereFile = "elsewhere.json"
+	ElsewhereFile    = "elsewhere.json"
 )
 
 // lostWith says what the user misses after a file was set aside, by the name of the file. Other files get lostWithOthers.
