@@ -102,21 +102,21 @@ func (a *addJob) takeOutRestrictedEntries(ctx context.Context) (catalog.Record, 
 }
 
 // findRestrictedEntries returns the entries of a.previous that are for fewer people than the job, and the share's problems with them.
-func (a *addJob) findRestrictedEntries(ctx context.Context) (paths []string, problems report.Problems, err error) {
+func (a *addJob) findRestrictedEntries(ctx context.Context) (paths []string, problems *report.Problems, err error) {
 	if !a.isDir {
-		return nil, problems, nil
+		return nil, nil, nil
 	}
 	a.lifted, err = a.adder.RestrictionAround(a.path)
 	if err != nil {
-		return nil, problems, err
+		return nil, nil, err
 	}
-	problems = report.Problems{First: slices.Clone(a.previous.Problems), Count: a.previous.ProblemCount}
+	problems = &report.Problems{First: slices.Clone(a.previous.Problems), Count: a.previous.ProblemCount}
 
 	prefix := strings.TrimSuffix(a.path, string(filepath.Separator)) + string(filepath.Separator)
 	checkedDirs := map[string]error{}
 	for f, err := range a.adder.Catalog.FilesFrom(a.previous.Key, prefix) {
 		if err := errors.Join(err, ctx.Err()); err != nil {
-			return nil, problems, err
+			return nil, nil, err
 		}
 		if !strings.HasPrefix(f.Path, prefix) {
 			break
@@ -124,7 +124,7 @@ func (a *addJob) findRestrictedEntries(ctx context.Context) (paths []string, pro
 
 		entry, err := a.checkRecordedFile(f, checkedDirs)
 		if _, isRestricted := errors.AsType[*restrictedError](err); err != nil && !isRestricted {
-			return nil, problems, err
+			return nil, nil, err
 		}
 		isKnown := len(paths) > 0 && paths[len(paths)-1] == entry // the files of a directory follow each other
 		if err == nil || isKnown {
