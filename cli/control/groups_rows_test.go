@@ -10,6 +10,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/fault"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share"
 )
 
 // startGroupOfOne returns a member of the group "office", which has pinned the file at path with the text "original".
@@ -63,5 +64,21 @@ func TestRefusedGroupNamesHaveKeys(t *testing.T) {
 		if e := fault.Of(err); e == nil || e.Key != want {
 			t.Errorf("create %q: %+v, want the key %s", name, e, want)
 		}
+	}
+}
+
+func TestPathBesideANamesakeGetsItsOwnPin(t *testing.T) {
+	t.Parallel()
+	c, first := startGroupOfOne(t)
+	second := filepath.Join(t.TempDir(), "plan.txt")
+	must(0, os.WriteFile(second, []byte("another"), 0o600))(t)
+
+	var names []share.Name
+	for _, path := range []string{second, first, second} {
+		done := must(c.Pin(t.Context(), groups.PinRequest{What: path, Path: path, OwnName: true}, func(api.Event) {}))(t)
+		names = append(names, share.Name(done.Name))
+	}
+	if names[0] == "plan.txt" || names[1] != "plan.txt" || names[2] != names[0] {
+		t.Errorf("the pins have the names %q, want one for each path", names)
 	}
 }

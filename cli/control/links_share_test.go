@@ -2,6 +2,7 @@ package control
 
 import (
 	"errors"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -100,5 +101,21 @@ func TestLinkFollowsItsShareUntilThatIsNarrowed(t *testing.T) {
 	}
 	if _, body, _ := ofPath.do("GET", "/file/0?path=a.txt", "", nil); body != "a.txt" {
 		t.Errorf("the link to the path answers %.200q", body)
+	}
+}
+
+func TestEndedLinkCutsItsDownloads(t *testing.T) {
+	t.Parallel()
+	const rate = 1 << 20
+	p := startRunning(t)
+	film := p.add(t, "film.mkv", make([]byte, 3*rate))
+	_, guest := openAsGuest(t, p, links.ServeLinkRequest{Share: film.Path})
+	p.lib.SetLimits(rate, 0)
+
+	answer := must(guest.client.Get(guest.base + "/file"))(t)
+	defer answer.Body.Close()
+	must(p.lib.Remove(t.Context(), film.Path))(t)
+	if n, err := io.Copy(io.Discard, answer.Body); err == nil {
+		t.Errorf("the guest has got all %d bytes of a share that has ended", n)
 	}
 }

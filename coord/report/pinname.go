@@ -35,6 +35,8 @@ type NameRequest struct {
 	Path  string // absolute
 	Asked PathPin
 
+	YieldsToPath bool // the path gets its own name if another path of this device has the usual one
+
 	Repetition Repetition
 	Repeated   PathPin      // what the repetition of the path has pinned last; zero: there is none
 	Earlier    []share.Name // the names in the group that earlier repetitions of other paths have

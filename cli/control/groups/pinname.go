@@ -84,6 +84,7 @@ func (s *Server) withName(ctx context.Context, g coord.Known, req PinRequest, pa
 // namePath returns the name and the kind of the pin of a path.
 func (s *Server) namePath(ctx context.Context, g coord.Known, req PinRequest, path string) (report.NamedPin, error) {
 	q := report.NameRequest{Path: path, Asked: report.PathPin{Name: share.Name(req.Name), IsSealed: req.Sealed != nil}}
+	q.YieldsToPath = req.OwnName
 	own, isRepeated := s.findRepeat(g, path)
 	if isRepeated {
 		q.Repeated = describeRepeatedPin(own)

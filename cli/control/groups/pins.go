@@ -59,6 +59,9 @@ type PinRequest struct {
 	// Left out: an existing repetition goes on.
 	Every float64 `json:"every_s,omitempty"`
 
+	// true: without "name", the path gets its own name if another path of this device has the usual one
+	OwnName bool `json:"own_name,omitempty"`
+
 	isRepeated bool       // this peer has made the request itself, and no client waits
 	except     content.ID // see coord.PinOrder.Except
 

@@ -178,6 +178,7 @@ func (s *Server) runPausable(ctx context.Context, t *transfer, get func(context.
 			}
 			return got, err
 		}
+		s.saveTransferList() // only now the paused transfer knows its row, which would otherwise show as cancelled after a restart
 	}
 }
 

@@ -241,11 +241,22 @@ func (l *servedLink) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "p2pshare: this link is for another local network", http.StatusForbidden)
 		return
 	}
+
+	defer context.AfterFunc(r.Context(), func() { l.cutIfTakenBack(r) })()
 	if l.isFromProgram(r) {
 		l.serveProgram(w, r)
 		return
 	}
 	l.mux.ServeHTTP(w, r)
+}
+
+// cutIfTakenBack is called when the link ends during a request, which could otherwise go on for seconds. An offer may also end
+// because this request has delivered it, and then the last bytes must still leave.
+func (l *servedLink) cutIfTakenBack(r *http.Request) {
+	isCancelled := func(o share.Offer) bool { return o.ID == l.offer && o.State == share.OfferEnded }
+	if l.offer == "" || slices.ContainsFunc(l.contents.Library.Offers(), isCancelled) {
+		api.CloseConnection(r)
+	}
 }
 
 // admitRequest reports whether a request is allowed, and answers it if not. It refuses requests for other host

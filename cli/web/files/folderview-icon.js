@@ -1,6 +1,6 @@
 // The name of a file, and its thumbnail or the icon of its type. They are parts of folderview.js, and also stand in other rows of files.
 
-/** @typedef {{ name: string, kind?: string, path?: string, size?: number, time?: string, note?: string, [more: string]: any }} Entry kind is "dir" for a folder */
+/** @typedef {{ name: string, kind?: string, path?: string, size?: number, date?: string, note?: string, [more: string]: any }} Entry kind is "dir" for a folder */
 /** @typedef {string | Blob | undefined | Promise<string | Blob | undefined>} Source the address or the data of a picture */
 
 const sheet = 'M6 3.5v17h12V8l-4.5-4.5H6Zm7.5 0V8H18'

@@ -200,7 +200,7 @@ class FolderView {
     const tabIndex = index === this.current ? 0 : -1
     const href = !isViewed(entry) && address?.(entry)
     const does = href ? { href, target: entry.kind === 'dir' ? '' : '_blank', rel: 'noopener noreferrer' } : { type: 'button', onclick: event => this.open(index, event) }
-    const about = [entry.kind !== 'dir' && entry.time, hasSize(entry) && size(entry.size)]
+    const about = [entry.kind !== 'dir' && entry.date, hasSize(entry) && size(entry.size)]
     const opener = make(href ? 'a' : 'button', { ...does, className: 'fv-open', tabIndex }, fileIcon(entry, thumbnail && (() => thumbnail(entry))),
       makeName(name), ' ', make('span', { className: 'fv-about' }, about.filter(Boolean).join(' · ')))
     const tick = download && make('input', { type: 'checkbox', className: 'fv-tick', tabIndex,

@@ -14,7 +14,7 @@ import { said } from './words.js'
 export async function choosePin(g, sealed) {
   const chosen = await browse(t.chooseToCopy, { files: true })
   if (!chosen) return
-  const request = { what: chosen.path, path: chosen.path }
+  const request = { what: chosen.path, path: chosen.path, own_name: true }
   if (sealed) await pinSealed(g, request, visible(chosen.name))
   else await pin(g, request, visible(chosen.name))
 }

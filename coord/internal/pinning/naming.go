@@ -31,6 +31,7 @@ type Naming struct {
 
 	// These fields are about the name that the path gets without them.
 	Repetition     report.Repetition
+	YieldsToPath   bool
 	Rival          Rival
 	IsRivalEarlier bool       // the rival has used the name before this path did
 	FreeName       share.Name // for the case that the rival keeps the name
@@ -52,6 +53,7 @@ func ChooseName(n Naming) (report.PathPin, report.NameReason) {
 	}
 
 	yields := n.Repetition == report.FirstRepetition || (n.Repetition == report.UnsettledRepetition && n.IsRivalEarlier)
+	yields = yields || (n.YieldsToPath && n.Rival == RivalPath)
 	switch {
 	case n.Asked.Name != "":
 		return report.PathPin{Name: n.Asked.Name, IsSealed: pin.IsSealed}, report.NameIsAsked

@@ -30,7 +30,8 @@ func (pn *Pinner) NamePath(ctx context.Context, g report.Known, req report.NameR
 	if err := n.refuseIfSealed(ctx, wanted, reason); err != nil {
 		return report.NamedPin{}, err
 	}
-	if req.Repetition != report.KeepsName && reason != report.NameIsAsked && wanted.Name != "" {
+	mayYield := req.Repetition != report.KeepsName || req.YieldsToPath
+	if mayYield && reason != report.NameIsAsked && wanted.Name != "" {
 		if err := n.collectRival(ctx, wanted); err != nil {
 			return report.NamedPin{}, err
 		}
@@ -70,7 +71,7 @@ func (n *namer) collectFacts(ctx context.Context) error {
 		n.kind = share.KindDir
 	}
 
-	n.facts = Naming{Asked: asked, Repetition: n.req.Repetition}
+	n.facts = Naming{Asked: asked, Repetition: n.req.Repetition, YieldsToPath: n.req.YieldsToPath}
 	n.facts.BaseName, _ = share.ParseName(filepath.Base(n.req.Path)) // the pin refuses an invalid name
 	shared, _ := pn.records.Find(sharereport.Owner{}, pn.cfg.Library.PathOfShare(n.req.Path))
 	if pn.cfg.Library.IsPublisherOf(shared) { // a download does not name the pin of its path
