@@ -177,8 +177,8 @@ func TestRarestWordsAreAnnounced(t *testing.T) {
 		}
 	}
 	keys, err = l.catalog.SweptWords(100)
-	if err != nil || len(keys) != 7 {
-		t.Errorf("%d words are announced, %v, want 7: those of the LAN's share are not", len(keys), err)
+	if err != nil || len(keys) != 8 { // also common, txt, and the part word
+		t.Errorf("%d words are announced, %v, want 8: those of the LAN's share are not", len(keys), err)
 	}
 }
 

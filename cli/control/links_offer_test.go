@@ -116,7 +116,7 @@ func TestOfferIsNotTakenByALook(t *testing.T) {
 			t.Errorf("%s, at %s: %d %q", class, path, status, body)
 		}
 	}
-	follow("open")
+	follow("open picture")
 	select {
 	case <-taken:
 		t.Fatal("the offer is taken by a look")

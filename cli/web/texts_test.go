@@ -76,7 +76,7 @@ func TestEachTextIsUsed(t *testing.T) {
 // All words that the user sees must be in the text files, so that they can be translated.
 func TestModulesHaveNoTextsOfTheirOwn(t *testing.T) {
 	words := regexp.MustCompile(`'([A-Z][a-z]+| [a-z]{2,} )[^'\n]*'|>[^<{}=]*[A-Za-z]{2,}[^<]*</`)
-	program := regexp.MustCompile(`(?m)^import .*|\s*//.*$|'(AbortError|Authorization|Content-Type|Files|Sent |Session )'|<strong>p2pshare</strong>|<title>p2pshare</title>|<noscript>.*</noscript>`)
+	program := regexp.MustCompile(`(?m)^import .*|\s*//.*$|'(AbortError|Authorization|Content-Type|Escape|Files|Sent |Session )'|<strong>p2pshare</strong>|<title>p2pshare</title>|<noscript>.*</noscript>`)
 	for _, name := range pageFiles(t) {
 		for _, text := range words.FindAllString(program.ReplaceAllString(readPage(t, name), ""), -1) {
 			t.Errorf("%s has the text %s: move it into the files of cli/language", name, text)

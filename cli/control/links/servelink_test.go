@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/p2pshare/p2pshare/share"
 )
 
 // TestGuestIsToldOfABreakInWords checks that the error for an interrupted upload does not mention sockets and
@@ -56,6 +58,7 @@ func TestLinkOnPort80(t *testing.T) {
 func TestEndedLinkFreesAChosenPort(t *testing.T) {
 	for chosen, notices := range map[int]int{0: 1, 8080: 0} {
 		s := &Server{ended: make(chan *servedLink, 1)}
+		s.Cfg.Contents.Library = new(share.Library) // no guest comes
 		l := s.newLink(time.Now().Add(time.Hour))
 		if err := l.listenAndAddRoutes("127.0.0.1", 0); err != nil {
 			t.Fatal(err)
