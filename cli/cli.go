@@ -1,22 +1,13 @@
 // Package cli is the command line of p2pshare. It has the table of commands, and runs one of them. The work is done by the
 // packages coord, share and node, which also know the protocols.
 //
-// The commands are in packages below internal, one for each product:
+// The work happens below internal, on five floors. Each imports only those below it, and its package comment says where to begin:
 //
-//	sharing   add, get, ls, rm, find, follow, verify, trust, …
-//	sending   send, receive, inbox
-//	syncing   sync
-//	grouping  group, pin, unpin, pins
-//	running   daemon, ui, status, doctor, lan, …
-//
-// They use these packages, of which help, service and config also have the commands about their own subject:
-//
+//	commands  one package for each product
 //	connect   the running peer, or one that is started for the command
-//	help      help pages, man pages, completion
-//	service   the daemon as a service of the system
-//	config    settings
-//	console   arguments, output, progress, errors, questions
-//	human     sizes, times, names and lines as people read them
+//	user      the person's terminal, settings, desktop and services
+//	control   the API of the running peer
+//	fault     errors with their remedies and exit codes
 //
 // # The path of a command
 //
@@ -38,13 +29,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/p2pshare/p2pshare/cli/control/api"
-	"github.com/p2pshare/p2pshare/cli/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/commands/help"
+	"github.com/p2pshare/p2pshare/cli/internal/commands/sharing"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
-	"github.com/p2pshare/p2pshare/cli/internal/console"
-	"github.com/p2pshare/p2pshare/cli/internal/help"
-	"github.com/p2pshare/p2pshare/cli/internal/service"
-	"github.com/p2pshare/p2pshare/cli/internal/sharing"
+	"github.com/p2pshare/p2pshare/cli/internal/control/api"
+	"github.com/p2pshare/p2pshare/cli/internal/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/user/console"
+	"github.com/p2pshare/p2pshare/cli/internal/user/service"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/share"
 )

@@ -8,16 +8,17 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/p2pshare/p2pshare/cli/internal/config"
+	"github.com/p2pshare/p2pshare/cli/internal/commands/following"
+	"github.com/p2pshare/p2pshare/cli/internal/commands/grouping"
+	"github.com/p2pshare/p2pshare/cli/internal/commands/help"
+	"github.com/p2pshare/p2pshare/cli/internal/commands/running"
+	"github.com/p2pshare/p2pshare/cli/internal/commands/sending"
+	"github.com/p2pshare/p2pshare/cli/internal/commands/sharing"
+	"github.com/p2pshare/p2pshare/cli/internal/commands/syncing"
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
-	"github.com/p2pshare/p2pshare/cli/internal/console"
-	"github.com/p2pshare/p2pshare/cli/internal/grouping"
-	"github.com/p2pshare/p2pshare/cli/internal/help"
-	"github.com/p2pshare/p2pshare/cli/internal/running"
-	"github.com/p2pshare/p2pshare/cli/internal/sending"
-	"github.com/p2pshare/p2pshare/cli/internal/service"
-	"github.com/p2pshare/p2pshare/cli/internal/sharing"
-	"github.com/p2pshare/p2pshare/cli/internal/syncing"
+	"github.com/p2pshare/p2pshare/cli/internal/user/config"
+	"github.com/p2pshare/p2pshare/cli/internal/user/console"
+	"github.com/p2pshare/p2pshare/cli/internal/user/service"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -33,7 +34,7 @@ func commandTable() []commandRow {
 	return []commandRow{
 		{"add", sharing.AddCommand},
 		{"get", sharing.GetCommand},
-		{"follow", sharing.FollowCommand},
+		{"follow", following.FollowCommand},
 		{"find", sharing.FindCommand},
 		{"ls", sharing.LsCommand},
 		{"rm", sharing.RmCommand},

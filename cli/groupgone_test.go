@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/cli/control/access"
+	"github.com/p2pshare/p2pshare/cli/internal/control/access"
 )
 
 // If the daemon stops before it answers, a change may have been made. The command must not repeat it with

@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/p2pshare/p2pshare/cli/internal/console"
-	"github.com/p2pshare/p2pshare/cli/internal/human"
-	"github.com/p2pshare/p2pshare/cli/internal/sharing"
+	"github.com/p2pshare/p2pshare/cli/internal/commands/sharing"
+	"github.com/p2pshare/p2pshare/cli/internal/user/console"
+	"github.com/p2pshare/p2pshare/cli/internal/user/human"
 )
 
 // TestHelpListsEachCommandOnce parses the help as scripts do.

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/p2pshare/p2pshare/cli/internal/console"
-	"github.com/p2pshare/p2pshare/cli/internal/human"
+	"github.com/p2pshare/p2pshare/cli/internal/user/console"
+	"github.com/p2pshare/p2pshare/cli/internal/user/human"
 	"github.com/p2pshare/p2pshare/cli/manual"
 )
 

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/p2pshare/p2pshare/cli/control"
-	"github.com/p2pshare/p2pshare/cli/internal/config"
+	"github.com/p2pshare/p2pshare/cli/internal/control"
+	"github.com/p2pshare/p2pshare/cli/internal/user/config"
 )
 
 // eventWriter passes on the JSON events of a command.

@@ -22,8 +22,8 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli"
-	"github.com/p2pshare/p2pshare/cli/internal/console"
-	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/cli/internal/user/console"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/rogpeppe/go-internal/testscript"
 )
 

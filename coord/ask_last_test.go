@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
-	"github.com/p2pshare/p2pshare/coord/internal/ask"
+	"github.com/p2pshare/p2pshare/coord/internal/members/ask"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/p2pshare/p2pshare/coord/internal/lead"
+	"github.com/p2pshare/p2pshare/coord/internal/members/lead"
 )
 
 // A backup after an election is complete, even if nothing was written since then.

@@ -43,7 +43,7 @@ func newTCPPeers(b *testing.B, count int) []*testPeer {
 }
 
 // BenchmarkPin pins 256 bytes at a time through the leader of three voters in this process. It measures one
-// client, and many clients of which eight share a connection. cli/e2e's TestBesideEtcd compares it with etcd.
+// client, and many clients of which eight share a connection. cli/tests/e2e's TestBesideEtcd compares it with etcd.
 func BenchmarkPin(b *testing.B) {
 	all := newTCPPeers(b, 3+16)
 	w := &world{t: b, peers: all}

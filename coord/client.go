@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/coord/internal/follower"
-	"github.com/p2pshare/p2pshare/coord/internal/invite"
-	"github.com/p2pshare/p2pshare/coord/internal/pinset"
-	"github.com/p2pshare/p2pshare/coord/internal/record"
+	"github.com/p2pshare/p2pshare/coord/internal/members/follower"
+	"github.com/p2pshare/p2pshare/coord/internal/members/invite"
+	"github.com/p2pshare/p2pshare/coord/internal/state/pinset"
+	"github.com/p2pshare/p2pshare/coord/internal/state/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
-	"github.com/p2pshare/p2pshare/node/retry"
+	"github.com/p2pshare/p2pshare/node/kit/retry"
 	sharereport "github.com/p2pshare/p2pshare/share/report"
 	"golang.org/x/sync/errgroup"
 )

@@ -32,26 +32,26 @@
 //	c.Close()
 //
 // A peer that is not a member can follow a group: see Coord.Follow. It needs the group's Link, and a role,
-// unless every peer may read. It asks any member, and caches the answers (internal/follower).
+// unless every peer may read. It asks any member, and caches the answers (internal/members/follower).
 //
 // # The path of a pin
 //
-//	cli/internal/grouping/pin.go the command sends the pin to this peer's daemon
-//	cli/control/groups/pins.go   the daemon finds what the text means
-//	internal/pinning/job.go      Pinner.BeginPin records the files, and protects the version that they replace
-//	client_write.go              Client.Pin creates the request
-//	client.go                    Client.sendWithRetries finds the leader
-//	internal/ask/links.go        sends the request to a member
-//	serve_answer.go              the leader receives it
-//	internal/answer/answer.go    it checks the role, and creates the log entry
-//	internal/raftnode/propose.go a majority writes the entry to disk
-//	internal/pinset/pins.go      each member applies it to its list
-//	internal/pinset/plan.go      the plan chooses the members that store a replica
-//	internal/replica/replica.go  those members notice that it is missing
-//	internal/replica/fetch.go    they download it
-//	internal/replica/report.go   they report it to the leader
-//	internal/lead/copies.go      the leader commits the report, and the replica counts
-//	internal/pinning/wait.go     the pinning device sees that, and asks the members for proofs
+//	cli/internal/commands/grouping/pin.go  the command sends the pin to this peer's daemon
+//	cli/internal/control/groups/pins.go    the daemon finds what the text means
+//	internal/pins/pinning/job.go           Pinner.BeginPin records the files, and protects the version that they replace
+//	client_write.go                        Client.Pin creates the request
+//	client.go                              Client.sendWithRetries finds the leader
+//	internal/members/ask/links.go          sends the request to a member
+//	serve_answer.go                        the leader receives it
+//	internal/members/answer/answer.go      it checks the role, and creates the log entry
+//	internal/state/raftnode/propose.go     a majority writes the entry to disk
+//	internal/state/pinset/pins.go          each member applies it to its list
+//	internal/state/pinset/plan.go          the plan chooses the members that store a replica
+//	internal/pins/replica/replica.go       those members notice that it is missing
+//	internal/pins/replica/fetch.go         they download it
+//	internal/pins/replica/report.go        they report it to the leader
+//	internal/members/lead/copies.go        the leader commits the report, and the replica counts
+//	internal/pins/pinning/wait.go          the pinning device sees that, and asks the members for proofs
 //
 // # What is where
 //
@@ -60,7 +60,7 @@
 //	group_     one membership: its states, damage and connections
 //	serve_     admitting other peers, and answering their requests
 //	client_    sending requests to a group
-//	pinner     forwarding to internal/pinning
+//	pinner     forwarding to internal/pins/pinning
 //	start.go   connecting the groups with a library
 //	join.go    becoming a member
 //	follow.go  reading a group without being a member
@@ -69,22 +69,12 @@
 //	replica.go replicas of all groups together: quota, leftovers
 //	names.go   types, errors and functions from the packages below
 //
-// Packages in internal, from the state upwards:
+// The work happens below internal, on four floors. Each imports only those below it, and its package comment says where to begin:
 //
-//	enum      the texts of enumerations
-//	pinset    the list and the plan, without network or disk
-//	raftlog   Raft's log and snapshots on disk
-//	raftnode  Raft
-//	record    group.json, the group's ID, and the records that begin epochs
-//	wire      requests, answers and errors between members and clients
-//	replica   this peer's replicas
-//	pinning   the life of a pin on the device that makes it
-//	lead      the work of the leader
-//	answer    permissions and answers that only need the state
-//	ask       streams of requests to members
-//	follower  cached answers of followed groups
-//	invite    links and invitations
-//	backup    the format of backups
+//	members  what a leader, a member and a follower do
+//	pins     how a pin is made, and how its copy is kept
+//	wire     requests, answers and errors between members and clients
+//	state    what a member knows, and how members agree on it
 //
 // # Protocols between members
 //
@@ -125,16 +115,16 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/p2pshare/p2pshare/coord/internal/ask"
-	"github.com/p2pshare/p2pshare/coord/internal/follower"
-	"github.com/p2pshare/p2pshare/coord/internal/pinset"
-	"github.com/p2pshare/p2pshare/coord/internal/raftlog"
-	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
-	"github.com/p2pshare/p2pshare/coord/internal/record"
-	"github.com/p2pshare/p2pshare/coord/internal/replica"
+	"github.com/p2pshare/p2pshare/coord/internal/members/ask"
+	"github.com/p2pshare/p2pshare/coord/internal/members/follower"
+	"github.com/p2pshare/p2pshare/coord/internal/pins/replica"
+	"github.com/p2pshare/p2pshare/coord/internal/state/pinset"
+	"github.com/p2pshare/p2pshare/coord/internal/state/raftlog"
+	"github.com/p2pshare/p2pshare/coord/internal/state/raftnode"
+	"github.com/p2pshare/p2pshare/coord/internal/state/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/node/kit/chans"
 	"golang.org/x/sync/errgroup"
 )
 

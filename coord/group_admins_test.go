@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/p2pshare/p2pshare/coord/internal/lead"
+	"github.com/p2pshare/p2pshare/coord/internal/members/lead"
 )
 
 // The only voter may leave if another member waits for its vote, which it gets first.

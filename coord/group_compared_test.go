@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/p2pshare/p2pshare/coord/internal/raftlog"
+	"github.com/p2pshare/p2pshare/coord/internal/state/raftlog"
 )
 
 // A member was offline for so long that it needs a snapshot, and one of the two others fails meanwhile.

@@ -9,9 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/p2pshare/p2pshare/coord/internal/replica"
+	"github.com/p2pshare/p2pshare/coord/internal/pins/replica"
 	"github.com/p2pshare/p2pshare/coord/report"
-	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
-	"github.com/p2pshare/p2pshare/coord/internal/raftlog"
+	"github.com/p2pshare/p2pshare/coord/internal/state/raftlog"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
-	"github.com/p2pshare/p2pshare/coord/internal/raftlog"
+	"github.com/p2pshare/p2pshare/coord/internal/state/raftlog"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 )
 

@@ -3,12 +3,12 @@ package coord
 import (
 	"io"
 
-	"github.com/p2pshare/p2pshare/coord/internal/backup"
-	"github.com/p2pshare/p2pshare/coord/internal/invite"
-	"github.com/p2pshare/p2pshare/coord/internal/lead"
-	"github.com/p2pshare/p2pshare/coord/internal/pinset"
-	"github.com/p2pshare/p2pshare/coord/internal/record"
-	"github.com/p2pshare/p2pshare/coord/internal/replica"
+	"github.com/p2pshare/p2pshare/coord/internal/members/backup"
+	"github.com/p2pshare/p2pshare/coord/internal/members/invite"
+	"github.com/p2pshare/p2pshare/coord/internal/members/lead"
+	"github.com/p2pshare/p2pshare/coord/internal/pins/replica"
+	"github.com/p2pshare/p2pshare/coord/internal/state/pinset"
+	"github.com/p2pshare/p2pshare/coord/internal/state/record"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/coord/report"
 )

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/coord/internal/pinning"
+	"github.com/p2pshare/p2pshare/coord/internal/pins/pinning"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -50,7 +50,7 @@ func (cl *Client) PinPath(ctx context.Context, path string, o PinPathOptions) (_
 }
 
 // Pinner looks after the pins of this peer: it records a path, protects the versions that it replaces, waits for the replicas,
-// and pins files again that change too early. Package internal/pinning does the work. Other programs call Client.PinPath.
+// and pins files again that change too early. Package pinning does the work. Other programs call Client.PinPath.
 type Pinner struct{ pins *pinning.Pinner }
 
 // PinnerConfig has what a Pinner needs besides the groups. Only Library must be set.

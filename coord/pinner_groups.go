@@ -5,8 +5,8 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/p2pshare/p2pshare/coord/internal/pinning"
-	"github.com/p2pshare/p2pshare/coord/internal/pinset"
+	"github.com/p2pshare/p2pshare/coord/internal/pins/pinning"
+	"github.com/p2pshare/p2pshare/coord/internal/state/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"

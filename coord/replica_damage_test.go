@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/p2pshare/p2pshare/coord/internal/replica"
+	"github.com/p2pshare/p2pshare/coord/internal/pins/replica"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 

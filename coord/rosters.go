@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/coord/internal/record"
+	"github.com/p2pshare/p2pshare/coord/internal/state/record"
 )
 
 // Roster lists the last known members of a group.

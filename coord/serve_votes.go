@@ -3,9 +3,9 @@ package coord
 import (
 	"context"
 
-	"github.com/p2pshare/p2pshare/coord/internal/answer"
-	"github.com/p2pshare/p2pshare/coord/internal/pinset"
-	"github.com/p2pshare/p2pshare/coord/internal/raftnode"
+	"github.com/p2pshare/p2pshare/coord/internal/members/answer"
+	"github.com/p2pshare/p2pshare/coord/internal/state/pinset"
+	"github.com/p2pshare/p2pshare/coord/internal/state/raftnode"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 )
 

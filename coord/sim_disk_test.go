@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft-wal/types"
-	"github.com/p2pshare/p2pshare/coord/internal/raftlog"
-	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/coord/internal/state/raftlog"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 )
 
 // simDisk simulates a member's disk. It can hang or be full, and a crash loses writes that no fsync has

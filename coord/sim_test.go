@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/coord/internal/raftlog"
-	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/coord/internal/state/raftlog"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 )
 
 var seed = flag.Uint64("seed", 0, "simulate this seed alone")

@@ -12,10 +12,10 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
-	"github.com/p2pshare/p2pshare/coord/internal/pinset"
+	"github.com/p2pshare/p2pshare/coord/internal/state/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/coord/report"
-	"github.com/p2pshare/p2pshare/node/strictjson"
+	"github.com/p2pshare/p2pshare/node/kit/strictjson"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 

@@ -11,9 +11,9 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
-	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
-	"github.com/p2pshare/p2pshare/node/internal/netaddr"
-	"github.com/p2pshare/p2pshare/node/patience"
+	"github.com/p2pshare/p2pshare/node/internal/self/netaddr"
+	"github.com/p2pshare/p2pshare/node/kit/lifecycle"
+	"github.com/p2pshare/p2pshare/node/kit/patience"
 )
 
 // Via is the kind of route to a peer.

@@ -8,7 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/pb"
 	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/util"
-	"github.com/p2pshare/p2pshare/node/internal/relay"
+	"github.com/p2pshare/p2pshare/node/internal/reach/relay"
 )
 
 func TestRefusedDeviceRestsUntilItNeedsTheServer(t *testing.T) {

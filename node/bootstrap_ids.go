@@ -10,9 +10,9 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
-	"github.com/p2pshare/p2pshare/node/internal/netaddr"
-	"github.com/p2pshare/p2pshare/node/limit"
-	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/node/internal/self/netaddr"
+	"github.com/p2pshare/p2pshare/node/kit/limit"
+	"github.com/p2pshare/p2pshare/node/kit/osfile"
 )
 
 // A bootstrap peer that is configured without an ID is trusted on first use: the data directory remembers the ID that has

@@ -12,8 +12,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
 	ma "github.com/multiformats/go-multiaddr"
-	"github.com/p2pshare/p2pshare/node/internal/kademlia"
-	"github.com/p2pshare/p2pshare/node/internal/relay"
+	"github.com/p2pshare/p2pshare/node/internal/discovery/kademlia"
+	"github.com/p2pshare/p2pshare/node/internal/reach/relay"
 )
 
 func TestNetworkKeyText(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	ma "github.com/multiformats/go-multiaddr"
-	"github.com/p2pshare/p2pshare/node/internal/netaddr"
-	"github.com/p2pshare/p2pshare/node/internal/relay"
-	"github.com/p2pshare/p2pshare/node/patience"
+	"github.com/p2pshare/p2pshare/node/internal/reach/relay"
+	"github.com/p2pshare/p2pshare/node/internal/self/netaddr"
+	"github.com/p2pshare/p2pshare/node/kit/patience"
 )
 
 // Connect dials p at the given and all known addresses, including those on the local network. If no address

@@ -8,8 +8,8 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/node/limit"
-	"github.com/p2pshare/p2pshare/node/patience"
+	"github.com/p2pshare/p2pshare/node/kit/limit"
+	"github.com/p2pshare/p2pshare/node/kit/patience"
 )
 
 // A goodbye is a stream of its own, and no error code of the connection. The streams of a peer that stops end before its

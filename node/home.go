@@ -2,9 +2,9 @@ package node
 
 import (
 	"github.com/libp2p/go-libp2p/core/crypto"
-	"github.com/p2pshare/p2pshare/node/internal/envelope"
-	"github.com/p2pshare/p2pshare/node/internal/home"
-	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/node/internal/self/envelope"
+	"github.com/p2pshare/p2pshare/node/internal/self/home"
+	"github.com/p2pshare/p2pshare/node/kit/osfile"
 )
 
 // ErrHomeLocked is matched by *HomeLockedError.

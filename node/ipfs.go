@@ -9,8 +9,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	mh "github.com/multiformats/go-multihash"
-	"github.com/p2pshare/p2pshare/node/internal/ipfs"
-	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
+	"github.com/p2pshare/p2pshare/node/internal/discovery/ipfs"
+	"github.com/p2pshare/p2pshare/node/kit/lifecycle"
 )
 
 func (c *Config) usesIPFS() bool { return c.IPFS && !c.NoDHT && !c.Offline }

@@ -7,8 +7,8 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	mh "github.com/multiformats/go-multihash"
-	"github.com/p2pshare/p2pshare/node/internal/ipfs"
-	"github.com/p2pshare/p2pshare/node/internal/ipfstest"
+	"github.com/p2pshare/p2pshare/node/internal/discovery/ipfs"
+	"github.com/p2pshare/p2pshare/node/internal/discovery/ipfstest"
 )
 
 func TestPeersMeetInIPFS(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	mh "github.com/multiformats/go-multihash"
-	"github.com/p2pshare/p2pshare/node/chans"
-	"github.com/p2pshare/p2pshare/node/internal/lan"
-	"github.com/p2pshare/p2pshare/node/internal/neighbors"
+	"github.com/p2pshare/p2pshare/node/internal/discovery/lan"
+	"github.com/p2pshare/p2pshare/node/internal/discovery/neighbors"
+	"github.com/p2pshare/p2pshare/node/kit/chans"
 )
 
 // LANPortDefault is the default UDP port of the local network's multicast groups.

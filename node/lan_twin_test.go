@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/node/internal/home"
+	"github.com/p2pshare/p2pshare/node/internal/self/home"
 )
 
 func TestMachinesWithOneIdentityFindEachOther(t *testing.T) {

@@ -10,10 +10,10 @@ import (
 	rcmgr "github.com/libp2p/go-libp2p/p2p/host/resource-manager"
 	"github.com/libp2p/go-libp2p/p2p/protocol/identify"
 	"github.com/libp2p/go-libp2p/x/rate"
-	"github.com/p2pshare/p2pshare/node/internal/capacity"
-	"github.com/p2pshare/p2pshare/node/internal/netaddr"
-	"github.com/p2pshare/p2pshare/node/internal/relay"
-	"github.com/p2pshare/p2pshare/node/internal/serving"
+	"github.com/p2pshare/p2pshare/node/internal/reach/capacity"
+	"github.com/p2pshare/p2pshare/node/internal/reach/relay"
+	"github.com/p2pshare/p2pshare/node/internal/self/netaddr"
+	"github.com/p2pshare/p2pshare/node/internal/streams/serving"
 )
 
 // resourceLimits are the resources that other peers can use. They must be sufficient for an office of 50 people

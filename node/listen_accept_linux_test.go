@@ -14,7 +14,7 @@ import (
 	"time"
 
 	manet "github.com/multiformats/go-multiaddr/net"
-	"github.com/p2pshare/p2pshare/node/internal/transports"
+	"github.com/p2pshare/p2pshare/node/internal/streams/transports"
 )
 
 // fullPeerEnv, if set, makes TestFullPeer a peer.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	ma "github.com/multiformats/go-multiaddr"
-	"github.com/p2pshare/p2pshare/node/internal/netaddr"
+	"github.com/p2pshare/p2pshare/node/internal/self/netaddr"
 )
 
 func TestListenPortIsDrawnOnceAndKept(t *testing.T) {

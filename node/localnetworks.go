@@ -8,10 +8,10 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
-	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
-	"github.com/p2pshare/p2pshare/node/internal/localnet"
-	"github.com/p2pshare/p2pshare/node/internal/netaddr"
-	"github.com/p2pshare/p2pshare/node/internal/transports"
+	"github.com/p2pshare/p2pshare/node/internal/self/localnet"
+	"github.com/p2pshare/p2pshare/node/internal/self/netaddr"
+	"github.com/p2pshare/p2pshare/node/internal/streams/transports"
+	"github.com/p2pshare/p2pshare/node/kit/lifecycle"
 )
 
 // LocalNetwork is the local network of one interface. This type is an alias, with these fields:

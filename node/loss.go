@@ -12,9 +12,9 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	"github.com/multiformats/go-multistream"
-	"github.com/p2pshare/p2pshare/node/errno"
-	"github.com/p2pshare/p2pshare/node/internal/netaddr"
-	"github.com/p2pshare/p2pshare/node/internal/transports"
+	"github.com/p2pshare/p2pshare/node/internal/self/netaddr"
+	"github.com/p2pshare/p2pshare/node/internal/streams/transports"
+	"github.com/p2pshare/p2pshare/node/kit/errno"
 )
 
 // Loss is what has happened to a connection. Each transport has errors of its own for that, so the dials and streams of a Node

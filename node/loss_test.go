@@ -13,7 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/client"
 	ma "github.com/multiformats/go-multiaddr"
-	"github.com/p2pshare/p2pshare/node/errno"
+	"github.com/p2pshare/p2pshare/node/kit/errno"
 )
 
 // farEnd is what the other peer of a stream can do.

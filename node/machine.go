@@ -6,8 +6,8 @@ import (
 
 	"github.com/libp2p/go-libp2p"
 	ma "github.com/multiformats/go-multiaddr"
-	"github.com/p2pshare/p2pshare/node/internal/netaddr"
-	"github.com/p2pshare/p2pshare/node/internal/transports"
+	"github.com/p2pshare/p2pshare/node/internal/self/netaddr"
+	"github.com/p2pshare/p2pshare/node/internal/streams/transports"
 )
 
 // Machine is a simulated computer: its network interface, its router and its sockets. Only tests use it. The peer on it is

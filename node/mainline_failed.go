@@ -2,8 +2,8 @@ package node
 
 import (
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/node/internal/mainline"
-	"github.com/p2pshare/p2pshare/node/limit"
+	"github.com/p2pshare/p2pshare/node/internal/discovery/mainline"
+	"github.com/p2pshare/p2pshare/node/kit/limit"
 )
 
 const routesMax = 256

@@ -9,9 +9,9 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
-	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
-	"github.com/p2pshare/p2pshare/node/internal/mainline"
-	"github.com/p2pshare/p2pshare/node/retry"
+	"github.com/p2pshare/p2pshare/node/internal/discovery/mainline"
+	"github.com/p2pshare/p2pshare/node/kit/lifecycle"
+	"github.com/p2pshare/p2pshare/node/kit/retry"
 )
 
 const (

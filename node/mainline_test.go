@@ -12,8 +12,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
-	"github.com/p2pshare/p2pshare/node/internal/mainline"
-	"github.com/p2pshare/p2pshare/node/internal/transports"
+	"github.com/p2pshare/p2pshare/node/internal/discovery/mainline"
+	"github.com/p2pshare/p2pshare/node/internal/streams/transports"
 	"github.com/quic-go/quic-go"
 )
 

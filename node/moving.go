@@ -15,10 +15,10 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
-	"github.com/p2pshare/p2pshare/node/internal/lan"
-	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
-	"github.com/p2pshare/p2pshare/node/internal/netaddr"
-	"github.com/p2pshare/p2pshare/node/internal/transports"
+	"github.com/p2pshare/p2pshare/node/internal/discovery/lan"
+	"github.com/p2pshare/p2pshare/node/internal/self/netaddr"
+	"github.com/p2pshare/p2pshare/node/internal/streams/transports"
+	"github.com/p2pshare/p2pshare/node/kit/lifecycle"
 )
 
 // # A machine that moves

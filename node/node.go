@@ -22,9 +22,8 @@
 //
 // Start reading at New and Run. host.go configures the libp2p host, bootstrap.go dials the bootstrap peers,
 // way.go decides which connection content uses, loss.go says why one has ended, and closed.go has closed networks.
-// Parts that can be read separately are in packages below internal:
-// the DHTs are in kademlia and ipfs, the local network is in neighbors, hole punching is in punch,
-// transports and bulk connections are in transports, and the data directory is in home.
+// Parts that can be read separately are below internal, on the floors reach, discovery, streams and self. The tools in kit are for
+// all four top-level packages.
 package node
 
 import (
@@ -46,22 +45,22 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/p2p/host/autorelay"
 	ma "github.com/multiformats/go-multiaddr"
-	"github.com/p2pshare/p2pshare/node/chans"
-	"github.com/p2pshare/p2pshare/node/internal/capacity"
-	"github.com/p2pshare/p2pshare/node/internal/home"
-	"github.com/p2pshare/p2pshare/node/internal/ipfs"
-	"github.com/p2pshare/p2pshare/node/internal/kademlia"
-	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
-	"github.com/p2pshare/p2pshare/node/internal/liveness"
-	"github.com/p2pshare/p2pshare/node/internal/localnet"
-	"github.com/p2pshare/p2pshare/node/internal/membership"
-	"github.com/p2pshare/p2pshare/node/internal/neighbors"
-	"github.com/p2pshare/p2pshare/node/internal/netaddr"
-	"github.com/p2pshare/p2pshare/node/internal/punch"
-	"github.com/p2pshare/p2pshare/node/internal/relay"
-	"github.com/p2pshare/p2pshare/node/internal/serving"
-	"github.com/p2pshare/p2pshare/node/internal/transports"
-	"github.com/p2pshare/p2pshare/node/internal/webrtc"
+	"github.com/p2pshare/p2pshare/node/internal/discovery/ipfs"
+	"github.com/p2pshare/p2pshare/node/internal/discovery/kademlia"
+	"github.com/p2pshare/p2pshare/node/internal/discovery/neighbors"
+	"github.com/p2pshare/p2pshare/node/internal/reach/capacity"
+	"github.com/p2pshare/p2pshare/node/internal/reach/liveness"
+	"github.com/p2pshare/p2pshare/node/internal/reach/punch"
+	"github.com/p2pshare/p2pshare/node/internal/reach/relay"
+	"github.com/p2pshare/p2pshare/node/internal/self/home"
+	"github.com/p2pshare/p2pshare/node/internal/self/localnet"
+	"github.com/p2pshare/p2pshare/node/internal/self/netaddr"
+	"github.com/p2pshare/p2pshare/node/internal/streams/membership"
+	"github.com/p2pshare/p2pshare/node/internal/streams/serving"
+	"github.com/p2pshare/p2pshare/node/internal/streams/transports"
+	"github.com/p2pshare/p2pshare/node/internal/streams/webrtc"
+	"github.com/p2pshare/p2pshare/node/kit/chans"
+	"github.com/p2pshare/p2pshare/node/kit/lifecycle"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 )

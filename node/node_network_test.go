@@ -14,8 +14,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	mh "github.com/multiformats/go-multihash"
-	"github.com/p2pshare/p2pshare/node/internal/home"
-	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/node/internal/self/home"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"go.uber.org/goleak"
 )
 

@@ -3,7 +3,7 @@ package node
 import (
 	"time"
 
-	"github.com/p2pshare/p2pshare/node/internal/capacity"
+	"github.com/p2pshare/p2pshare/node/internal/reach/capacity"
 )
 
 // Places says how full a bootstrap peer is.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	ma "github.com/multiformats/go-multiaddr"
-	"github.com/p2pshare/p2pshare/node/internal/netaddr"
-	"github.com/p2pshare/p2pshare/node/internal/portmap"
+	"github.com/p2pshare/p2pshare/node/internal/reach/portmap"
+	"github.com/p2pshare/p2pshare/node/internal/self/netaddr"
 )
 
 // homeRouter opens ports for whoever asks, as most do: also for another machine.

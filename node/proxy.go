@@ -1,7 +1,7 @@
 package node
 
 import (
-	"github.com/p2pshare/p2pshare/node/internal/proxy"
+	"github.com/p2pshare/p2pshare/node/internal/streams/proxy"
 )
 
 type (

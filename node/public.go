@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/p2pshare/p2pshare/node/internal/netaddr"
+	"github.com/p2pshare/p2pshare/node/internal/self/netaddr"
 )
 
 // IsOnPublicNetwork reports whether this machine has a public IPv4 address. It also works for a peer that is offline.

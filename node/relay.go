@@ -13,9 +13,9 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 	libp2prelay "github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/relay"
 	"github.com/libp2p/go-libp2p/p2p/protocol/identify"
-	"github.com/p2pshare/p2pshare/node/chans"
-	"github.com/p2pshare/p2pshare/node/internal/relay"
-	"github.com/p2pshare/p2pshare/node/patience"
+	"github.com/p2pshare/p2pshare/node/internal/reach/relay"
+	"github.com/p2pshare/p2pshare/node/kit/chans"
+	"github.com/p2pshare/p2pshare/node/kit/patience"
 )
 
 // RelayConfig limits what a node with RoleHelper forwards for peers that can't reach each other. With the

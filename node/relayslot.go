@@ -17,9 +17,9 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/pb"
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
-	"github.com/p2pshare/p2pshare/node/internal/netaddr"
-	"github.com/p2pshare/p2pshare/node/patience"
-	"github.com/p2pshare/p2pshare/node/retry"
+	"github.com/p2pshare/p2pshare/node/internal/self/netaddr"
+	"github.com/p2pshare/p2pshare/node/kit/patience"
+	"github.com/p2pshare/p2pshare/node/kit/retry"
 )
 
 // A peer holds a slot at the relay of each connected bootstrap peer, so that all who have joined that peer can reach it. It

@@ -12,9 +12,9 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/protocol/ping"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/multiformats/go-multistream"
-	"github.com/p2pshare/p2pshare/node/chans"
-	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
-	"github.com/p2pshare/p2pshare/node/retry"
+	"github.com/p2pshare/p2pshare/node/kit/chans"
+	"github.com/p2pshare/p2pshare/node/kit/lifecycle"
+	"github.com/p2pshare/p2pshare/node/kit/retry"
 )
 
 // Absent lists the parts of the network that this peer was configured to use, or knows, and that do not answer.

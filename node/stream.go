@@ -13,12 +13,12 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 	basichost "github.com/libp2p/go-libp2p/p2p/host/basic"
 	"github.com/multiformats/go-multistream"
-	"github.com/p2pshare/p2pshare/node/chans"
-	"github.com/p2pshare/p2pshare/node/internal/lifecycle"
-	"github.com/p2pshare/p2pshare/node/internal/liveness"
-	"github.com/p2pshare/p2pshare/node/internal/netaddr"
-	"github.com/p2pshare/p2pshare/node/internal/punch"
-	"github.com/p2pshare/p2pshare/node/internal/serving"
+	"github.com/p2pshare/p2pshare/node/internal/reach/liveness"
+	"github.com/p2pshare/p2pshare/node/internal/reach/punch"
+	"github.com/p2pshare/p2pshare/node/internal/self/netaddr"
+	"github.com/p2pshare/p2pshare/node/internal/streams/serving"
+	"github.com/p2pshare/p2pshare/node/kit/chans"
+	"github.com/p2pshare/p2pshare/node/kit/lifecycle"
 )
 
 // Stream is a connection to an authenticated peer: a libp2p stream (StreamOf) or a bulk connection. One

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 // Some editors empty an ignore file, or rename it, before they write it again. Ignored files must not be

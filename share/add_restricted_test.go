@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/share/internal/shares/sealing"
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
+	"github.com/p2pshare/p2pshare/share/internal/add/sealing"
 	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 func TestFolderLeavesOutWhatIsRestrictedInEitherOrder(t *testing.T) {

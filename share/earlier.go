@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/p2pshare/p2pshare/share/internal/shares/add"
+	"github.com/p2pshare/p2pshare/share/internal/add"
 	"github.com/p2pshare/p2pshare/share/internal/store/access"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/exclusion"

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 func TestAddKeepsRestrictionsUnlessItDropsThem(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/node/testset"
-	"github.com/p2pshare/p2pshare/share/internal/folders/follow"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
+	"github.com/p2pshare/p2pshare/share/internal/follow"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 )
 

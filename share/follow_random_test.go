@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node/testset"
-	"github.com/p2pshare/p2pshare/share/internal/folders/follow"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
+	"github.com/p2pshare/p2pshare/share/internal/follow"
 )
 
 // randomEdits changes a directory at random.

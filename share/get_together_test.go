@@ -11,10 +11,10 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/system/bitfield"
-	"github.com/p2pshare/p2pshare/share/internal/tests/peertest"
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/report"
+	"github.com/p2pshare/p2pshare/share/tests/peertest"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 // TestAFollowerOfAnEditedFileGoesOn: a download of a directory has completed one file, and is blocked at the

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/share/internal/tests/peertest"
 	"github.com/p2pshare/p2pshare/share/report"
+	"github.com/p2pshare/p2pshare/share/tests/peertest"
 )
 
 // neighbor runs a peer that shares one file, and uses no DHT.

@@ -20,7 +20,7 @@ func forgetMigration(t *testing.T, p *testPeer) {
 	}
 }
 
-// TestMigrationOfOldScenes in cli/e2e does the same with a data directory of that release.
+// TestMigrationOfOldScenes in cli/tests/e2e does the same with a data directory of that release.
 func TestOffersAndPinsOfAnEarlierReleaseAreConverted(t *testing.T) {
 	t.Parallel()
 	home := t.TempDir()

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 // TestAHomeIsMoved: after the data directory was moved to another path, the shares are still served, and a

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/nodetest"
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 // Programs add many files in a loop. They must not wait for a DHT that does not answer.

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/manifest"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 // TestAClockThatWasAhead: the clock was a year ahead when a file was published. After the clock is corrected,

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/manifest"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 func TestRenewSignsAgainAtHalfOfTheLife(t *testing.T) {

@@ -3,7 +3,7 @@ package share
 import (
 	"context"
 
-	"github.com/p2pshare/p2pshare/share/internal/shares/add"
+	"github.com/p2pshare/p2pshare/share/internal/add"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 

@@ -3,7 +3,7 @@ package share
 import (
 	"testing"
 
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 func TestShareThatIsScannedDuringItsRemovalIsGone(t *testing.T) {

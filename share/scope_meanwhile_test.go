@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/manifest"
 	"github.com/p2pshare/p2pshare/share/report"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 // TestALookAtTheFilesKeepsWhoMayHaveThem: a directory is added again, for the local network only, during a

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share/internal/add/backup"
+	"github.com/p2pshare/p2pshare/share/internal/add/sealing"
 	"github.com/p2pshare/p2pshare/share/internal/lookup/reader"
-	"github.com/p2pshare/p2pshare/share/internal/shares/backup"
-	"github.com/p2pshare/p2pshare/share/internal/shares/sealing"
 	"github.com/p2pshare/p2pshare/share/report"
 	"github.com/p2pshare/p2pshare/share/seal"
 )

@@ -13,14 +13,14 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/shares/download"
-	"github.com/p2pshare/p2pshare/share/internal/tests/peertest"
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
+	"github.com/p2pshare/p2pshare/share/internal/download"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 	"github.com/p2pshare/p2pshare/share/report"
 	"github.com/p2pshare/p2pshare/share/seal"
+	"github.com/p2pshare/p2pshare/share/tests/peertest"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 // sealFilm encrypts plain as the file film.mp4.

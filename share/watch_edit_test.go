@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 // Programs for music and photos edit a file in place, restore its time, and rename it. Then it looks as if it

@@ -116,8 +116,8 @@ func TestEachTextIsUsed(t *testing.T) {
 	quoted := regexp.MustCompile(`"(\w+)"`)
 	forScript := regexp.MustCompile(`{{.JSON[^}]*}}`)
 	used := ""
-	for _, pattern := range []string{"gateway/*", "control/links/*", "control/web.go", "web/files/login.html", "language/language.go",
-		"internal/running/notices.go", "internal/running/attendant.go", "internal/service/menus_table.go"} {
+	for _, pattern := range []string{"internal/control/gateway/*", "internal/control/links/*", "internal/control/web.go", "web/files/login.html", "language/language.go",
+		"internal/commands/running/notices.go", "internal/commands/running/attendant.go", "internal/user/service/menus_table.go"} {
 		names, err := fs.Glob(os.DirFS(".."), pattern)
 		if err != nil || len(names) == 0 {
 			t.Fatal(pattern, err)
@@ -159,7 +159,7 @@ func TestEachKeyOfTheAPIHasAText(t *testing.T) {
 	key := regexp.MustCompile(`"((?:error|code|offer|send|link|add|entry|watch|followed|sync|neighbor|search|group|pin|restore|doctor)\.[a-z_]+)"`)
 	fileName := regexp.MustCompile(`\.(json|html|go|txt|db|key|js)$`)
 	used := map[string]bool{}
-	for _, dir := range []string{"../control", "../fault", "../internal/connect", "../internal/finding", "../../coord", "../../share"} {
+	for _, dir := range []string{"../internal/control", "../internal/fault", "../internal/connect", "../../coord", "../../share"} {
 		if err := filepath.WalkDir(dir, func(name string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
 				return err

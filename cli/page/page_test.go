@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 )
 
 // TestPageLoadsNothing checks that the page is complete and that its policy allows no requests.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli"
-	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 )
 
 func TestReleaseHasTheVersionOfTheSource(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"debug/pe"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 )
 
 func TestLauncherHasResourcesAndNoConsole(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/p2pshare/p2pshare/coord/internal/enum"
+	"github.com/p2pshare/p2pshare/node/kit/enum"
 )
 
 // Op is the operation of a command, the second byte of its frame. Numbers are never reused, and new ones are

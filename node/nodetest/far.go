@@ -3,7 +3,7 @@ package nodetest
 import (
 	"testing"
 
-	"github.com/p2pshare/p2pshare/node/internal/ipfstest"
+	"github.com/p2pshare/p2pshare/node/internal/discovery/ipfstest"
 )
 
 // SimulatedIPFS is a large IPFS network in virtual time. Its method Join returns the host for a node, and Entries the

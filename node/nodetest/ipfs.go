@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/node/internal/ipfstest"
+	"github.com/p2pshare/p2pshare/node/internal/discovery/ipfstest"
 )
 
 // IPFS runs a small network of IPFS servers on loopback until the test ends. It returns the address of one of them.

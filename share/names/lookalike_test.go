@@ -7,7 +7,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 )
 
 func TestMixedScripts(t *testing.T) {

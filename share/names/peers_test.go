@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	manet "github.com/multiformats/go-multiaddr/net"
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 func TestParsePeer(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"testing/iotest"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 // testSizes are numbers of plain bytes around the limits of segments and of the padding.

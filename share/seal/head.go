@@ -15,7 +15,7 @@ import (
 
 	"filippo.io/age"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/node/strictjson"
+	"github.com/p2pshare/p2pshare/node/kit/strictjson"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/names"
 )

@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"github.com/gofrs/flock"
-	"github.com/p2pshare/p2pshare/cli/control"
-	"github.com/p2pshare/p2pshare/cli/control/api"
-	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/cli/internal/config"
-	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/control"
+	"github.com/p2pshare/p2pshare/cli/internal/control/api"
+	"github.com/p2pshare/p2pshare/cli/internal/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/user/config"
+	"github.com/p2pshare/p2pshare/cli/internal/user/console"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/spf13/cobra"
 )

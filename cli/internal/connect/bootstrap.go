@@ -10,9 +10,9 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	madns "github.com/multiformats/go-multiaddr-dns"
 
-	"github.com/p2pshare/p2pshare/cli/control"
-	"github.com/p2pshare/p2pshare/cli/internal/config"
-	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/control"
+	"github.com/p2pshare/p2pshare/cli/internal/user/config"
+	"github.com/p2pshare/p2pshare/cli/internal/user/console"
 	"github.com/p2pshare/p2pshare/node"
 )
 

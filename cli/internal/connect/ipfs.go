@@ -7,11 +7,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/p2pshare/p2pshare/cli/control"
-	"github.com/p2pshare/p2pshare/cli/control/api"
-	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/cli/internal/console"
-	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/cli/internal/control"
+	"github.com/p2pshare/p2pshare/cli/internal/control/api"
+	"github.com/p2pshare/p2pshare/cli/internal/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/user/console"
+	"github.com/p2pshare/p2pshare/node/kit/chans"
 )
 
 // JoinIPFS makes the running peer join the IPFS network for one command. The shares of that peer are not

@@ -1,7 +1,7 @@
 package connect
 
 import (
-	"github.com/p2pshare/p2pshare/cli/control/api"
+	"github.com/p2pshare/p2pshare/cli/internal/control/api"
 	"github.com/p2pshare/p2pshare/node"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/p2pshare/p2pshare/cli/control"
-	"github.com/p2pshare/p2pshare/cli/internal/config"
-	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/control"
+	"github.com/p2pshare/p2pshare/cli/internal/user/config"
+	"github.com/p2pshare/p2pshare/cli/internal/user/console"
 	"github.com/p2pshare/p2pshare/share"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/cli/internal/config"
-	"github.com/p2pshare/p2pshare/cli/internal/console"
+	"github.com/p2pshare/p2pshare/cli/internal/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/user/config"
+	"github.com/p2pshare/p2pshare/cli/internal/user/console"
 )
 
 // RunPeerFunc runs a peer until ctx ends. The argument again is true after a restart. The result up is true if

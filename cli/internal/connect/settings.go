@@ -8,13 +8,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/p2pshare/p2pshare/cli/control"
-	"github.com/p2pshare/p2pshare/cli/control/api"
-	"github.com/p2pshare/p2pshare/cli/fault"
-	"github.com/p2pshare/p2pshare/cli/internal/config"
-	"github.com/p2pshare/p2pshare/cli/internal/console"
-	"github.com/p2pshare/p2pshare/cli/internal/human"
-	"github.com/p2pshare/p2pshare/cli/internal/service"
+	"github.com/p2pshare/p2pshare/cli/internal/control"
+	"github.com/p2pshare/p2pshare/cli/internal/control/api"
+	"github.com/p2pshare/p2pshare/cli/internal/fault"
+	"github.com/p2pshare/p2pshare/cli/internal/user/config"
+	"github.com/p2pshare/p2pshare/cli/internal/user/console"
+	"github.com/p2pshare/p2pshare/cli/internal/user/human"
+	"github.com/p2pshare/p2pshare/cli/internal/user/service"
 )
 
 // reconcileSettings warns about settings that have no effect, because the running peer has others. It refuses flags that

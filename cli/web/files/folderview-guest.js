@@ -1,4 +1,4 @@
-// Replaces the plain list of files on a page for guests (cli/gateway/listing.html) with the folder view.
+// Replaces the plain list of files on a page for guests (cli/internal/control/gateway/listing.html) with the folder view.
 
 import { make } from './folderview-icon.js'
 import { folderView } from './folderview.js'

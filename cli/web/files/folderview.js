@@ -1,5 +1,5 @@
 // The folder view: a list of files, or a grid if most of them are pictures. It does not depend on the web
-// interface: the pages for guests (cli/gateway) and for links (cli/page) also use it.
+// interface: the pages for guests (cli/internal/control/gateway) and for links (cli/page) also use it.
 
 import { fileIcon, isPicture, isViewable, make, makeName } from './folderview-icon.js'
 import { Ticks } from './folderview-ticks.js'

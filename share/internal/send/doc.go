@@ -1,5 +1,5 @@
 // Package send is the floor that answers: how do files go to one person?
-// It imports the floors shares, lookup, store, transfer and system.
+// It imports add and download, and the floors shares, lookup, store, transfer and system.
 // Begin with Office.Send in send.go, and with Office.Take in take.go.
 //
 // An offer is a set of files, or a text, that one peer sends to another. The offered files stay where they are. Each offer has its

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/internal/add"
 	"github.com/p2pshare/p2pshare/share/internal/lookup/publish"
-	"github.com/p2pshare/p2pshare/share/internal/shares/add"
 	"github.com/p2pshare/p2pshare/share/internal/shares/local"
 	"github.com/p2pshare/p2pshare/share/internal/shares/watch"
 	"github.com/p2pshare/p2pshare/share/internal/store/access"
@@ -18,10 +18,10 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/store/listing"
 	"github.com/p2pshare/p2pshare/share/internal/store/trust"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
-	"github.com/p2pshare/p2pshare/share/internal/tests/peertest"
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
+	"github.com/p2pshare/p2pshare/share/tests/peertest"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 // openOffice returns an Office that can make offers of files. Nothing in it runs, so no other peer gets them.

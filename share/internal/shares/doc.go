@@ -1,4 +1,4 @@
-// Package shares is the floor that answers: what do add and get do, and what do other peers get as an answer?
+// Package shares is the floor that answers: what do other peers get as an answer, and does it still match the disk?
 // It imports the floors lookup, store, transfer and system.
-// Begin with add/add.go, download/download.go or serve/server.go.
+// Begin with serve/server.go.
 package shares

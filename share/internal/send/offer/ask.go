@@ -15,8 +15,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/multiformats/go-multistream"
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/node/patience"
-	"github.com/p2pshare/p2pshare/node/retry"
+	"github.com/p2pshare/p2pshare/node/kit/patience"
+	"github.com/p2pshare/p2pshare/node/kit/retry"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 	"github.com/p2pshare/p2pshare/share/report"
 )

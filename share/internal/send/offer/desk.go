@@ -11,8 +11,8 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/node/chans"
-	"github.com/p2pshare/p2pshare/node/retry"
+	"github.com/p2pshare/p2pshare/node/kit/chans"
+	"github.com/p2pshare/p2pshare/node/kit/retry"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 

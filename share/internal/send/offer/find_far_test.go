@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/node/nodetest"
-	"github.com/p2pshare/p2pshare/node/testset"
 )
 
 const (

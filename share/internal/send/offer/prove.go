@@ -11,7 +11,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
-	"github.com/p2pshare/p2pshare/node/strictjson"
+	"github.com/p2pshare/p2pshare/node/kit/strictjson"
 	"github.com/p2pshare/p2pshare/share/internal/send/cpace"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 	"github.com/p2pshare/p2pshare/share/names"

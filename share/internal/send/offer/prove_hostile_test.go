@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/share/internal/send/cpace"
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 // smallSet are the words from which the impostors in these tests choose.

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 

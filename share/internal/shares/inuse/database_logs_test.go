@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 )
 
 // TestDamagedLogsAreReadAsBySQLite cuts or damages real logs, and compares the copy with what SQLite recovers from the same files.

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node/chans"
-	"github.com/p2pshare/p2pshare/node/limit"
+	"github.com/p2pshare/p2pshare/node/kit/chans"
+	"github.com/p2pshare/p2pshare/node/kit/limit"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/report"
 )

@@ -3,7 +3,7 @@ package serve
 import (
 	"context"
 
-	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/node/kit/chans"
 )
 
 // Gate lets a test hold uploads at a known point. It is called before a chunk group of this size is read. The upload

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/node/kit/osfile"
 )
 
 // entryBudget limits the entries of all watched directories together. kqueue keeps a descriptor open for each entry, whether it is

@@ -3,7 +3,7 @@ package watch
 import (
 	"testing"
 
-	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 )
 
 func TestMain(m *testing.M) {

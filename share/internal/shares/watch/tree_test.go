@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 )
 
 // watchedTree is a Tree with the files a/b/file and a/other, and the directory excluded, which a scan does not enter.

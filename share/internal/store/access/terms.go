@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/node/kit/chans"
 )
 
 // Terms keeps the Situation of a peer. It is in memory, so that neither a crash nor a full disk can keep a share alive after

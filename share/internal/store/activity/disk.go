@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/node/kit/osfile"
 	"github.com/p2pshare/p2pshare/share/internal/system/jsonlog"
 	"github.com/p2pshare/p2pshare/share/report"
 )

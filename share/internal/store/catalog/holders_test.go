@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 func TestHoldersHaveEveryShareAndFile(t *testing.T) {

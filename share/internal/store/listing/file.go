@@ -13,8 +13,8 @@ import (
 	"path/filepath"
 	"sync"
 
-	"github.com/p2pshare/p2pshare/node/limit"
-	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/node/kit/limit"
+	"github.com/p2pshare/p2pshare/node/kit/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/system/bitfield"

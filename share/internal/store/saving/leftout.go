@@ -8,7 +8,7 @@ import (
 	"path"
 	"syscall"
 
-	"github.com/p2pshare/p2pshare/node/errno"
+	"github.com/p2pshare/p2pshare/node/kit/errno"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/names"

@@ -5,7 +5,7 @@ import (
 	"path"
 	"sync"
 
-	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/node/kit/osfile"
 )
 
 // openFiles has the files of a new directory from which other downloads and other peers read. They are closed

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/node/osfile"
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
+	"github.com/p2pshare/p2pshare/node/kit/osfile"
 	"github.com/p2pshare/p2pshare/share/report"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 // openTestFile makes the file "file" in a new directory, and opens both for reading.

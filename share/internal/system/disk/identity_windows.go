@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/node/kit/osfile"
 	"golang.org/x/sys/windows"
 )
 

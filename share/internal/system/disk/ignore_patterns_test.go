@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node/testset"
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 	"golang.org/x/text/unicode/norm"
 )
 

@@ -5,8 +5,8 @@ import (
 	"os"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/report"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 // One that says less than before has to do so for a while; one that changes all the time is an error that

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/node/testset"
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 // What is left out is left out under the names of links to it, too.

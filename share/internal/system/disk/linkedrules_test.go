@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 func TestLinesThroughLinksHoldAtTheRealPlace(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 // gitTable holds what git says of patterns: "> " begins a line of an ignore file, and below it stand paths,

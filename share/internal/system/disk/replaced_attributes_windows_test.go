@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/node/kit/osfile"
 	"golang.org/x/sys/windows"
 )
 

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node/chans"
-	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/node/kit/chans"
+	"github.com/p2pshare/p2pshare/node/kit/osfile"
 )
 
 // Reserve is a file that holds space for the commands which make room. They must record what they remove before they remove it, and

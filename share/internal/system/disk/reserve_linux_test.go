@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 func TestReserveKeepsWhatItsBorrowersLeave(t *testing.T) {

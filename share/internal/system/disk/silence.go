@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node/patience"
+	"github.com/p2pshare/p2pshare/node/kit/patience"
 )
 
 var ErrSilent = errors.New("its disk does not respond")

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/node/testset"
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 	"golang.org/x/sys/unix"
 )
 

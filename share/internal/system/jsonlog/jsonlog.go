@@ -14,7 +14,7 @@ import (
 	"path"
 	"sync"
 
-	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/node/kit/osfile"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 )
 

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"unicode"
 
-	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/node/kit/osfile"
 	"github.com/p2pshare/p2pshare/share/names"
 	"golang.org/x/text/unicode/norm"
 )

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/p2pshare/p2pshare/node/osfile"
+	"github.com/p2pshare/p2pshare/node/kit/osfile"
 )
 
 // An Index does not remember plain files, because there may be millions. But a file can't be replaced by a link without a change of

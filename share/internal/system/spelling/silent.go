@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node/patience"
+	"github.com/p2pshare/p2pshare/node/kit/patience"
 )
 
 // A call to a file server that is switched off may block for hours. A share on that server must not stop commands for other paths.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/node/kit/chans"
 	"golang.org/x/time/rate"
 )
 

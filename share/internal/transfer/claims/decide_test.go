@@ -13,7 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/node/errno"
+	"github.com/p2pshare/p2pshare/node/kit/errno"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 

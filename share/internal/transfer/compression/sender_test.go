@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/seal"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 const homeLine Rate = 2_500_000

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/node/kit/chans"
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch/picker"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/picker"
 	"github.com/p2pshare/p2pshare/share/report"
 	"golang.org/x/sync/errgroup"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/node/pace"
+	"github.com/p2pshare/p2pshare/node/kit/pace"
 )
 
 // LimitMin is the lowest rate limit that can be set, in bytes per second. A client uses three connections and

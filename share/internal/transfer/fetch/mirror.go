@@ -9,7 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch/webfile"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/webfile"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 

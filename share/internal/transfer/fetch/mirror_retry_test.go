@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/tests/peertest"
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
-	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch/webfile"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/webfile"
 	"github.com/p2pshare/p2pshare/share/report"
+	"github.com/p2pshare/p2pshare/share/tests/peertest"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 // pipes is a net.Listener whose connections are pipes. It works with the fake clock of synctest, so delays

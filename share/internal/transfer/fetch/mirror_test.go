@@ -16,15 +16,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node/patience"
-	"github.com/p2pshare/p2pshare/node/testset"
+	"github.com/p2pshare/p2pshare/node/kit/patience"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
-	"github.com/p2pshare/p2pshare/share/internal/tests/peertest"
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
-	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch/webfile"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/webfile"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
+	"github.com/p2pshare/p2pshare/share/tests/peertest"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 // The mirrors in these tests are HTTP servers on loopback: some are honest, others fail in every possible

@@ -10,8 +10,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/share/internal/tests/peertest"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
+	"github.com/p2pshare/p2pshare/share/tests/peertest"
 )
 
 // A connection can break when the last bytes have arrived. The download then ends without a new dial.

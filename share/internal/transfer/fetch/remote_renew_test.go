@@ -8,7 +8,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/share/internal/tests/peertest"
+	"github.com/p2pshare/p2pshare/share/tests/peertest"
 )
 
 // While renewMainConn dials the lost peer, upgradeConn replaces the connection. Then the dial fails.

@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/report"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 func TestSavedFileIsReadUntilItIsLost(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch/webfile"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/webfile"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/p2pshare/p2pshare/node/chans"
+	"github.com/p2pshare/p2pshare/node/kit/chans"
 )
 
 // Budget keeps the search for moved data from slowing down a download over a fast line. The search costs units, where one

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 // makeVectorData returns the test data that protocols-recipes.md describes.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/compression"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 // smallFile returns the frame that answers a request for a small file.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/protocol"
-	"github.com/p2pshare/p2pshare/node/strictjson"
+	"github.com/p2pshare/p2pshare/node/kit/strictjson"
 )
 
 // ProgressProtocol lets a download tell a source how far it is. The download sends lines of JSON: a ShareRef, and then a Progress

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/node/strictjson"
+	"github.com/p2pshare/p2pshare/node/kit/strictjson"
 	"github.com/p2pshare/p2pshare/share/content"
-	"github.com/p2pshare/p2pshare/share/internal/tests/sharetest"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/compression"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
+	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 // The files in cli/manual/vectors have examples for cli/manual/protocols.md, for authors of other

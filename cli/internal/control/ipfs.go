@@ -1,0 +1,93 @@
+package control
+
+import (
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+
+	ma "github.com/multiformats/go-multiaddr"
+	manet "github.com/multiformats/go-multiaddr/net"
+	"github.com/p2pshare/p2pshare/cli/internal/control/api"
+	"github.com/p2pshare/p2pshare/cli/internal/control/health"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/kit/osfile"
+)
+
+// ipfsTold is an empty file in the data directory. It exists once the user has been told about other
+// networks.
+const ipfsTold = "ipfs-told"
+
+// hasNoWayOut reports whether nothing is configured that leads beyond the local network.
+func (s *Server) hasNoWayOut() bool {
+	n := s.cfg.Node
+	return !n.HasIPFS() && n.BootstrapPeers() == 0 && n.Role() != node.RoleHelper
+}
+
+// claimOneTimeLANAdvice returns the given advice if this peer has no connection beyond the local network, and otherwise
+// "". Advice is given only once for each data directory, which the file ipfsTold records. A user who has
+// disabled the DHT gets none.
+func (s *Server) claimOneTimeLANAdvice(advice string) string {
+	n := s.cfg.Node
+	if !s.hasNoWayOut() || !n.HasDHT() || n.InClosedNetwork() || health.PublicIP(n.Addrs()) != "" ||
+		!slices.ContainsFunc(n.Addrs(), func(a ma.Multiaddr) bool { return !manet.IsIPLoopback(a) }) {
+		return ""
+	}
+	f, err := osfile.OpenFile(filepath.Join(s.cfg.Home, ipfsTold), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil { // the user was told before, or the file can't be created and the advice would be repeated forever
+		return ""
+	}
+	f.Close()
+	return advice
+}
+
+// IPFSRequest is the body of POST /ipfs.
+type IPFSRequest struct {
+	On  *bool `json:"on,omitempty"`  // true: use the public IPFS network from the next start of this peer; left out: no change
+	Now bool  `json:"now,omitempty"` // true: use it from now on, until this peer stops; shares are announced there only if "on" is true as well
+	// true: the request also applies to BitTorrent's Mainline DHT, and "on" is saved as the setting internet
+	Mainline bool `json:"mainline,omitempty"`
+}
+
+// IPFSSwitch reports whether this peer uses the public IPFS network.
+type IPFSSwitch struct {
+	On   bool `json:"on"`   // true: the network is used now
+	Next bool `json:"next"` // true: it will be used after the next start of this peer
+	// true: no setting decides how this peer finds others beyond its networks, so the user may be asked whether to use
+	// the public IPFS network now
+	Ask bool `json:"ask,omitempty"`
+}
+
+func (*IPFSSwitch) Event() string { return "ipfs" }
+
+// switchIPFS answers POST /ipfs.
+func (s *Server) switchIPFS(r *http.Request, req IPFSRequest) (_ api.Event, err error) {
+	use := s.cfg.Node.UseIPFS
+	if req.On != nil && *req.On {
+		use = s.cfg.Library.UseIPFS
+	}
+	if req.Now {
+		if err := s.joinIPFS(r.Context(), use); err != nil {
+			return nil, err
+		}
+	}
+	if req.Now && req.Mainline {
+		s.cfg.Node.UseMainline()
+	}
+	answer := &IPFSSwitch{On: s.cfg.Node.HasIPFS()}
+	answer.Ask = s.cfg.AskIPFS && !answer.On
+	answer.Next = answer.On
+	if s.cfg.SwitchIPFS != nil {
+		s.limiting.Lock()
+		defer s.limiting.Unlock()
+		defer s.settingsSaved.Add(1)
+		if req.Mainline && req.On != nil && s.cfg.SaveInternet != nil {
+			answer.Next = *req.On
+			return answer, s.cfg.SaveInternet(*req.On)
+		}
+		answer.Next, err = s.cfg.SwitchIPFS(req.On)
+	} else if req.On != nil {
+		return nil, errNoSettings
+	}
+	return answer, err
+}

@@ -1,0 +1,321 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/cli/internal/control/api"
+	"github.com/p2pshare/p2pshare/cli/internal/fault"
+	"github.com/p2pshare/p2pshare/coord/sealed"
+	"github.com/p2pshare/p2pshare/node/kit/chans"
+	"github.com/p2pshare/p2pshare/node/kit/patience"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/report"
+	"golang.org/x/sync/errgroup"
+)
+
+// NamesRequest is the body of POST /names/OP, where OP is trust, untrust, forget, block or unblock.
+type NamesRequest struct {
+	Who     string `json:"who,omitempty"`     // for trust and untrust: peer ID or petname of the publisher
+	Petname string `json:"petname,omitempty"` // for trust: name that the user gives to the publisher
+	// for trust: the only name for which the publisher is trusted; for forget: the name whose chosen
+	// publisher is forgotten
+	Name string `json:"name,omitempty"`
+	What string `json:"what,omitempty"` // for block and unblock: peer ID, petname or content ID
+	// for block: name by which the user knows the peer or content; left out: the peer's petname, or its name on
+	// the local network
+	Label string `json:"label,omitempty"`
+	// for trust: whether the offers of the peer are accepted without asking; left out: no change
+	Accept *bool `json:"accept,omitempty"`
+}
+
+// NamesChanged reports a change of the trust book, with the changed entry.
+type NamesChanged struct {
+	Op string `json:"op"` // trust, untrust, forget, block or unblock
+	TrustEntry
+}
+
+func (*NamesChanged) Event() string { return "names" }
+
+// TrustEntry is one line of GET /names: an entry of the trust book.
+type TrustEntry struct {
+	// petname: a publisher that the user has named; choice: the publisher chosen for a name; block: a blocked
+	// peer or content; unread: a line that can't be read; damaged: an earlier trust book that could not be
+	// read; device: a peer without a petname whose offers are accepted without asking
+	Kind    string        `json:"kind"`
+	Petname share.Petname `json:"petname,omitempty"` // name that the user gave to the publisher
+	Name    share.Name    `json:"name,omitempty"`    // for a choice: name of the file or directory
+	Peer    peer.ID       `json:"peer,omitempty"`    // the trusted publisher, or the blocked peer
+	ID      content.ID    `json:"id,omitzero"`       // for a choice: ID of the content; for a block: ID of the blocked content
+	Label   string        `json:"label,omitempty"`   // for a block: name of the peer or content when it was blocked; for a device: the name that it gives itself; untrusted text: escape it before showing
+	// For a choice: 0 if the user trusted the publisher explicitly; 2 if the publisher had a petname when the
+	// user made the choice; 3 if the publisher was unknown.
+	Tier    *int      `json:"tier,omitempty"`
+	Among   int       `json:"among,omitempty"`   // for a choice: number of publishers that offered the chosen content when the user made the choice
+	Mixed   string    `json:"mixed,omitempty"`   // alphabets that are mixed in the name or petname, which may make it look like another one
+	Like    string    `json:"like,omitempty"`    // other name or petname in the trust book that looks like this one
+	Path    string    `json:"path,omitempty"`    // for an entry of the kind damaged: absolute path of the file
+	Problem string    `json:"problem,omitempty"` // for an unreadable line: its text, and why it can't be read; control characters are escaped
+	Since   time.Time `json:"since,omitzero"`    // time at which the entry was made
+
+	// why the offers of the peer are accepted without asking. chosen: the user has chosen that for this peer; setting: the
+	// setting inbox accepts all peers with a petname; left out: the user is asked
+	Accept string `json:"accept,omitempty"`
+}
+
+// listTrustEntries answers GET /names.
+func (s *Server) listTrustEntries(*http.Request) ([]TrustEntry, error) {
+	trust, err := s.cfg.Library.Trust()
+	return s.markAccepted(trust, trustEntries(trust, s.readBlockLabels())), err
+}
+
+func trustEntries(t share.Trust, labels map[string]string) []TrustEntry {
+	var lines []TrustEntry
+	var petnames, names share.Lookalikes
+	for _, f := range t.Friends {
+		e := petnameEntry(f)
+		petnames.Add(string(f.Name))
+		e.Like = petnames.Like(string(f.Name))
+		lines = append(lines, e)
+	}
+	for _, c := range t.Choices {
+		e := choiceEntry(c)
+		names.Add(string(c.Name))
+		e.Like = names.Like(string(c.Name))
+		lines = append(lines, e)
+	}
+	for _, b := range t.Blocks {
+		e := TrustEntry{Kind: "block", Peer: b.Peer, ID: b.ID, Since: b.Since}
+		e.Label = cmp.Or(string(t.Petname(b.Peer)), labels[labelKey(e)])
+		lines = append(lines, e)
+	}
+	for _, path := range t.Damaged {
+		lines = append(lines, TrustEntry{Kind: "damaged", Path: path})
+	}
+	for _, p := range t.Problems {
+		lines = append(lines, TrustEntry{Kind: "unread", Problem: p})
+	}
+	return lines
+}
+
+func petnameEntry(f share.Friend) TrustEntry {
+	return TrustEntry{Kind: "petname", Petname: f.Name, Peer: f.Peer, Mixed: mixedScriptsText(string(f.Name)), Since: f.Since}
+}
+
+func choiceEntry(c share.Choice) TrustEntry {
+	return TrustEntry{Kind: "choice", Name: c.Name, Peer: c.Publisher, ID: c.ID, Tier: &c.Tier, Among: c.Among,
+		Mixed: mixedScriptsText(string(c.Name)), Since: c.Since}
+}
+
+func mixedScriptsText(name string) string { return strings.Join(share.MixedScripts(name), ", ") }
+
+// findLookalikeInBook returns another petname or name in the trust book that looks like the one in e, or "".
+func findLookalikeInBook(t share.Trust, e TrustEntry) string {
+	if e.Kind == "choice" {
+		return t.Lookalikes().Like(string(e.Name))
+	}
+	var petnames share.Lookalikes
+	for _, f := range t.Friends {
+		petnames.Add(string(f.Name))
+	}
+	return petnames.Like(string(e.Petname))
+}
+
+// serveTrustChange answers POST /names/OP.
+func (s *Server) serveTrustChange(r *http.Request, req NamesRequest) (api.Event, error) {
+	op := r.PathValue("op")
+	entry, err := s.changeTrustBook(op, req)
+	if err != nil {
+		return nil, err
+	}
+	if trust, err := s.cfg.Library.Trust(); err == nil && op == "trust" {
+		entry.Like = findLookalikeInBook(trust, entry)
+	}
+	return &NamesChanged{Op: op, TrustEntry: entry}, nil
+}
+
+func (s *Server) changeTrustBook(op string, req NamesRequest) (entry TrustEntry, err error) {
+	switch op {
+	case "trust", "untrust":
+		return s.trustOrUntrust(op, req)
+	case "forget":
+		name, err := share.ParseName(req.Name)
+		if err == nil {
+			err = s.cfg.Library.Forget(name)
+		}
+		return TrustEntry{Kind: "choice", Name: name}, err
+	case "block", "unblock":
+		return s.blockOrUnblock(op, req)
+	}
+	return entry, fault.Errorf(fault.Usage, "unknown op %q", share.Escape(op))
+}
+
+func (s *Server) blockOrUnblock(op string, req NamesRequest) (entry TrustEntry, err error) {
+	p, id, err := s.cfg.Library.ParseBlocked(req.What)
+	if err != nil {
+		return entry, err
+	}
+	entry = TrustEntry{Kind: "block", Peer: p, ID: id}
+	change := s.cfg.Library.Unblock
+	if op == "block" {
+		trust, _ := s.cfg.Library.Trust() // Block reports the error
+		entry.Label = truncateLabel(cmp.Or(req.Label, string(trust.Petname(p)), s.findNeighborAlias(p)))
+		change = s.cfg.Library.Block
+	}
+	err = change(p, id)
+	s.blocks.Ring()
+	if err != nil {
+		return entry, err
+	}
+	if err := s.updateBlockLabels(entry); err != nil { // the block works without its label
+		s.cfg.Log.Warn("saving the name of a block failed", "err", err)
+	}
+	return entry, nil
+}
+
+func (s *Server) trustOrUntrust(op string, req NamesRequest) (entry TrustEntry, err error) {
+	p, err := s.cfg.Library.ParsePublisher(req.Who)
+	if err != nil {
+		return entry, err
+	}
+	switch {
+	case op == "untrust":
+		return TrustEntry{Kind: "petname", Peer: p}, s.cfg.Library.Untrust(p)
+	case req.Accept != nil && req.Name == "":
+		return s.setAccepting(p, req)
+	case req.Petname != "":
+		petname, err := share.ParsePetname(req.Petname)
+		if err != nil {
+			return entry, err
+		}
+		f, err := s.cfg.Library.TrustPeer(p, petname)
+		return petnameEntry(f), err
+	}
+	name, err := share.ParseName(req.Name)
+	if err != nil {
+		return entry, err
+	}
+	c, err := s.cfg.Library.TrustName(name, p)
+	return choiceEntry(c), err
+}
+
+// If a name is not found, the error suggests similar names from the local network.
+
+const (
+	similarGreet  = 300 * time.Millisecond // time for neighbors to answer a peer that has just started; most answer immediately
+	similarTime   = time.Second            // time for neighbors to list their shares
+	similarShares = 500                    // number of shares that are compared per neighbor, newest first
+)
+
+// explainSearchError chooses the hint by the kind of error. It does not matter who happens to be connected.
+func (s *Server) explainSearchError(err error) *fault.Error {
+	e := fault.Of(err)
+	if errors.Is(err, report.ErrOnlyLocal) {
+		s.claimOneTimeLANAdvice("") // its hint is about other networks, so add need not repeat that
+	}
+
+	switch {
+	case errors.Is(err, share.ErrNotPublished):
+		return e.WithHint("check the spelling, or ask the publisher to share it with you")
+	case errors.Is(err, report.ErrPublisherAbsent) && s.hasNoWayOut() && !s.cfg.Node.InClosedNetwork():
+		e = e.AddHint(fault.OtherNetworksRemedy)
+	case errors.Is(err, report.ErrOnlyLocal) && !s.cfg.Node.HasLAN():
+		e = e.WithBriefHint("") // it is about the local network
+	case errors.Is(err, report.ErrOnlyLocal): // it has its own hint
+	case e.Kind == fault.KindNotFound && errors.Is(err, share.ErrNotFound):
+		e = e.WithHint("the device that shares it may be offline, or may have stopped sharing it; if you know another source, add it with --peer")
+	}
+	return s.addLANHint(err, e)
+}
+
+func (s *Server) explainDownloadError(ctx context.Context, what share.What, err error) *fault.Error {
+	if missing, ok := errors.AsType[*report.NotInsideError](err); ok {
+		return s.explainMissingPath(ctx, what, missing.Path, fault.Of(err))
+	}
+	if inGap, ok := errors.AsType[*report.InGapError](err); ok {
+		return s.explainMissingPath(ctx, what, cmp.Or(inGap.Path, inGap.Gap), fault.Of(err))
+	}
+	if errors.Is(err, sealed.ErrLocked) {
+		return explainLockedVersion(what, err)
+	}
+	if errors.Is(err, share.ErrEdited) || errors.Is(err, share.ErrNotInside) {
+		return fault.Of(err)
+	}
+	if errors.Is(err, share.ErrNoVersion) {
+		return explainMissingVersion(what, err)
+	}
+	if isPin := what.Group != "" || !what.At.IsZero(); isPin && errors.Is(err, share.ErrNotFound) {
+		e := fault.Of(err).WithHint("p2pshare pins lists what the groups of this device have, and p2pshare group status the groups")
+		return s.groups.AddLockedHint(ctx, what.Group, e)
+	}
+	if share.IsShortID(what.String()) && errors.Is(err, share.ErrNotFound) {
+		return fault.Of(err).WithHint("no list of the devices here has that short ID either; put the name before it: NAME#%s; for a file in a folder: p2pshare get DIR/PATH", what.Name)
+	}
+	if !isBareName(what) || errors.Is(err, share.ErrWithdrawn) {
+		return s.explainSearchError(err)
+	}
+	return s.explainWithSimilarNames(ctx, string(what.Name), err)
+}
+
+func isBareName(w share.What) bool { return w.ID.IsZero() && w.String() == string(w.Name) }
+
+// explainWithSimilarNames is like explainSearchError, but suggests similar names if the name was not found.
+func (s *Server) explainWithSimilarNames(ctx context.Context, name string, err error) *fault.Error {
+	if name == "" || !errors.Is(err, share.ErrNotFound) {
+		return s.explainSearchError(err)
+	}
+	similar := s.findSimilarNamesOnLAN(ctx, name)
+	if len(similar) == 0 {
+		return s.explainSearchError(err)
+	}
+	e := fault.Of(err)
+	if !errors.Is(err, share.ErrUnasked) {
+		e = e.WithHint("")
+	}
+	e = e.AddHint(`did you mean "` + strings.Join(similar, `", or "`) + `"? That is shared on this network`)
+	e.Similar = similar
+	return e
+}
+
+// findSimilarNamesOnLAN returns the names of neighbors' shares that are similar to name.
+func (s *Server) findSimilarNamesOnLAN(ctx context.Context, name string) []string {
+	var names []string
+	s.fetchNeighborShares(ctx, func(one share.Listed) { names = append(names, string(one.Name)) })
+	return pickSimilarNames(name, names)
+}
+
+// fetchNeighborShares asks the neighbors for their newest shares, and calls found for each share. The calls of found do
+// not overlap.
+func (s *Server) fetchNeighborShares(ctx context.Context, found func(share.Listed)) {
+	if s.cfg.Node.LANStatus().Err != nil {
+		return
+	}
+	if s.cfg.Service < api.ServiceServing {
+		s.cfg.Node.Greet()
+		chans.Await(ctx, time.After(similarGreet))
+	}
+	ctx, cancel := patience.WithTimeout(ctx, similarTime)
+	defer cancel()
+	var mu sync.Mutex
+	var g errgroup.Group
+	g.SetLimit(browseParallel)
+	for _, n := range s.cfg.Node.Neighbors() {
+		g.Go(func() error {
+			shared, _ := s.cfg.Library.SharesOf(ctx, peer.AddrInfo{ID: n.ID, Addrs: n.Addrs}, similarShares) // after an error, for example because the neighbor is blocked, there are no shares to compare
+			mu.Lock()
+			defer mu.Unlock()
+			for _, one := range shared.First {
+				found(one)
+			}
+			return nil
+		})
+	}
+	g.Wait()
+}

@@ -1,0 +1,455 @@
+// Package control implements the control API, through which commands and other programs use the running peer
+// of a data directory. The API is HTTP with JSON below /api/v1/. It is available on a unix socket in the data
+// directory and, for browsers and other programs, on loopback TCP.
+//
+// Every command is a client of this API. If no peer is running, the command runs a temporary one and uses it
+// in the same way, so that there is only one code path.
+//
+// openapi.json describes the operations, with their requests and all lines of their answers. GET /events
+// sends server-sent events: see Server.streamEvents. There are also /metrics for Prometheus, /healthz and, with
+// --pprof, Go's profiles below /debug/pprof/.
+//
+// Shared files are at /b3/HASH and /name/NAME, and as a WebDAV tree at /dav: see package gateway.
+//
+// Lines are JSON objects; see api.Event. In an answer of the type application/vnd.p2pshare.frames, each data
+// line is followed by the number of raw bytes that it announces. Clients that send Accept: application/json,
+// or use /json/api/v1/…, get one object instead of lines, and errors with an HTTP status: see api/object.go.
+// A list ends with the response or with an error line. If the peer can't finish an answer, it breaks the
+// connection before the end of the chunked encoding. When the client closes the connection, the peer cancels
+// the operation, unless the request is detached.
+//
+// Only the user who runs the peer can use the unix socket. On TCP, every request needs a Host header that
+// names this machine. If it has an Origin header, that must be this peer's own origin. It also needs the
+// bearer token from the file api.token in the data directory, or the key of a session. There are two
+// exceptions: / needs neither, and requests from this machine need neither for /b3/HASH, unless a proxy
+// is expected or the content is restricted. No GET request
+// changes anything. The port and the token stay the same after a restart. Other machines can connect only if
+// Config.API allows that.
+//
+// Begin reading at Server.routeTable, which lists the operations. Each is a method in the file of its subject,
+// next to its requests and events. The packages groups, folder, links, offers and jobs have operations of
+// their own. Package access opens the listeners and decides who may use them, and package localfiles reads the
+// files of this machine for the web interface.
+package control
+
+import (
+	"cmp"
+	"context"
+	"io/fs"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/cli/internal/control/access"
+	"github.com/p2pshare/p2pshare/cli/internal/control/aliases"
+	"github.com/p2pshare/p2pshare/cli/internal/control/api"
+	"github.com/p2pshare/p2pshare/cli/internal/control/doors"
+	"github.com/p2pshare/p2pshare/cli/internal/control/folder"
+	"github.com/p2pshare/p2pshare/cli/internal/control/gateway"
+	"github.com/p2pshare/p2pshare/cli/internal/control/groups"
+	"github.com/p2pshare/p2pshare/cli/internal/control/health"
+	"github.com/p2pshare/p2pshare/cli/internal/control/jobs"
+	"github.com/p2pshare/p2pshare/cli/internal/control/links"
+	"github.com/p2pshare/p2pshare/cli/internal/control/metrics"
+	"github.com/p2pshare/p2pshare/cli/internal/control/offers"
+	"github.com/p2pshare/p2pshare/cli/internal/control/syncfiles"
+	"github.com/p2pshare/p2pshare/coord"
+	"github.com/p2pshare/p2pshare/coord/sealed"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/kit/chans"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/errgroup"
+)
+
+type Config struct {
+	// Home is the absolute path of the data directory. The caller holds its lock. The socket and the token
+	// are saved there.
+	Home string
+	// Node and Library perform the operations.
+	Node    *node.Node
+	Library *share.Library
+	// Coord manages the groups of this peer. It is nil if the peer can't take part in groups.
+	Coord *coord.Coord
+	// Sealed finds and creates sealed pins. It is nil if Coord is nil.
+	Sealed *sealed.Index
+	// Service is what this peer can do for other commands.
+	Service api.Service
+	// Temporary is true if a command runs the peer for itself, and not as a daemon.
+	Temporary bool
+	// SharesGoFar is true if the settings take shares to other networks. It counts only for a peer that is offline.
+	SharesGoFar bool
+	// TCP adds a TCP listener, at the address in the field API. If API is zero, a random loopback port is
+	// chosen once and saved in Home.
+	TCP bool
+	API netip.AddrPort
+	// Hosts are additional host names of this machine. CheckHostName must accept them.
+	Hosts []string
+	// Token is the bearer token that requests over TCP need. CheckToken must accept it. If it is empty, a
+	// random token is chosen once and saved in Home.
+	Token string
+	// Metrics has the metrics of libp2p, for GET /metrics. It may be nil.
+	Metrics prometheus.Gatherer
+	// MetricsAddr is an additional address that serves /metrics and /healthz without a token. If it is zero,
+	// there is none.
+	MetricsAddr netip.AddrPort
+	// Pprof also serves Go's profiles under /debug/pprof/. They need the token.
+	Pprof bool
+	// Peers are asked in every search, after the peers that the request names and before all others. If a
+	// peer has no ID here, its ID is learned when it is dialled.
+	Peers []peer.AddrInfo
+	// Folder is the absolute path of the directory for downloads and uploads of the web interface. The
+	// directory is created when it is needed. If the path is "", there is no such directory.
+	Folder string
+	// DefaultFolder replaces Folder if the user resets that setting. UserHome is the user's home directory. Both
+	// may be empty.
+	DefaultFolder, UserHome string
+	// Language is the tag of the web interface's language, such as "fr". If it is empty, the browser decides.
+	Language string
+	// Values are the settings with which the peer was started, for GET /config.
+	Values []ConfigValue
+	// Settings saves the settings of POST /settings. It is nil if they can't be saved.
+	Settings SettingsStore
+	// TryNetwork tries the line of POST /network. It is nil if settings can't be saved.
+	TryNetwork func(ctx context.Context, line string) (JoinAttempt, error)
+	// RestoreSealed is groups.Config.RestoreSealed.
+	RestoreSealed groups.RestoreFunc
+	// PrepareStop returns a function that stops this peer. If again is true, the peer then starts again, with the API at the
+	// given port. PrepareStop returns an error if such a restart is not possible. PrepareStop is nil if the peer ends with
+	// another command's work.
+	PrepareStop func(again bool, port uint16) (stop func(), err error)
+	// ShowFile shows an absolute path in the file manager of this machine. It is nil if there is none.
+	ShowFile func(ctx context.Context, path string) error
+	// Bootstrap and IPFSPeers are the settings "bootstrap" and "ipfs_peer" of this peer. Receivers of its offers need
+	// the same.
+	Bootstrap, IPFSPeers []string
+	// SwitchIPFS reports whether the next run will be a client of the public IPFS network. If the argument is
+	// not nil, SwitchIPFS first saves it as the user's choice. SwitchIPFS is nil if choices can't be saved.
+	SwitchIPFS func(on *bool) (next bool, err error)
+	// AskIPFS is true if no setting decides how this peer finds others beyond its networks; see IPFSSwitch.Ask.
+	AskIPFS bool
+	// MainlineNodes is the setting "mainline_nodes".
+	MainlineNodes []string
+	// SaveInternet saves the setting "internet". It may be nil.
+	SaveInternet func(on bool) error
+	// Web has the files of the web interface: index.html, login.html, and the files that they load from
+	// /ui/. It is nil if there is no web interface.
+	Web fs.FS
+	// Page is the earlier name of Web, and is used if Web is nil.
+	Page fs.FS
+	// WebPage is the URL of the web page that opens links in any browser, as returned by api.ParsePage. It is
+	// empty if there is none.
+	WebPage string
+	// Alias and Version are reported by GET /status.
+	Alias, Version string
+	Aliases        *aliases.Book // the names of other devices; may be nil
+	// Machine is the simulated computer of a test, or nil. There, API is ignored.
+	Machine node.Machine
+	// Log receives messages, such as the results of background transfers. It may be nil.
+	Log *slog.Logger
+}
+
+// Server serves the control API of one data directory.
+type Server struct {
+	Doors doors.Server // connects the web interface with the desktop
+
+	cfg      Config
+	started  time.Time
+	control  net.Listener
+	tcp      net.Listener // nil without Config.TCP
+	tcp6     net.Listener // also listens on [::1], for localhost; may be nil
+	taken    int          // see TakenPort
+	open     net.Listener // listens on Config.MetricsAddr; may be nil
+	token    string
+	sessions access.Sessions
+	folder   *folder.Folder
+	links    *links.Server
+	groups   *groups.Server
+	health   health.Peer
+	findings *metrics.Findings
+	offers   *offers.Server
+	jobs     *jobs.Server
+	blocks   chans.Bell // rings when the user blocks or unblocks a peer or a content ID
+	tasks    *tasks
+	stays    stayRequests
+	stopping <-chan struct{} // closed when Run begins to end; set before the first request
+	watchers atomic.Int32    // number of clients of GET /events
+	limiting sync.Mutex      // held while limits, settings or the last audience change
+	devices  sync.Mutex      // held while the words of a device are computed, which needs 16 MiB, and while labels are saved
+
+	language atomic.Pointer[string]    // see Config.Language
+	alias    atomic.Pointer[string]    // replaces cfg.Alias; nil until the user renames this peer
+	joined   atomic.Pointer[time.Time] // when this peer started, or joined the public IPFS network later
+
+	settingsSaved atomic.Int64 // how often; the event "choices" reports it
+
+	echoTest echoTest
+}
+
+// Listen opens the listeners. Connections wait until Run is called.
+func Listen(cfg Config) (_ *Server, err error) {
+	cfg.Log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
+	if cfg.Web == nil {
+		cfg.Web = cfg.Page
+	}
+	s := &Server{cfg: cfg, started: time.Now(), tasks: newTasks()}
+	s.echoTest.running = make(chan struct{}, 1)
+	s.health = health.Peer{Home: cfg.Home, Node: cfg.Node, Library: cfg.Library, Coord: cfg.Coord, Sealed: cfg.Sealed, IsDaemon: cfg.Service >= api.ServiceServing,
+		Downloads: func() string { return s.folder.Path() }}
+	s.groups = groups.New(groups.Config{Home: cfg.Home, Node: cfg.Node, Library: cfg.Library, Coord: cfg.Coord, Sealed: cfg.Sealed, Serves: cfg.Service >= api.ServiceServing, Peers: cfg.Peers,
+		RestoreSealed: cfg.RestoreSealed, Aliases: cfg.Aliases, UserHome: cfg.UserHome})
+	s.folder = folder.New(cfg.Folder, cfg.Library, cfg.Log)
+	s.setDownloadFolder(cfg.Folder)
+	s.language.Store(&cfg.Language)
+	s.joined.Store(&s.started)
+	s.findings = metrics.NewFindings(s.listFindingsForMetrics, cfg.Coord)
+	defer func() {
+		if err != nil {
+			s.Close()
+		}
+	}()
+	s.control, err = listenControl(cfg.Machine, cfg.Home)
+	if err != nil {
+		return nil, err
+	}
+	health.SetAsideDamagedLists(cfg.Home)
+	s.links = links.New(links.Config{Contents: s.gatewayConfig(), Alias: s.readAlias, Home: cfg.Home, WebPage: cfg.WebPage, Folder: s.folder,
+		Machine: cfg.Machine, Log: cfg.Log, Explain: s.explainSearchError})
+	s.offers = offers.New(offers.Config{Node: cfg.Node, Library: cfg.Library, Folder: s.folder, Links: s.links, Peers: cfg.Peers, EnterNetwork: s.dialPeersAndAwaitDHT, DialPeers: s.dialPeers, Self: cfg.Node.ID(),
+		Flags:       s.flagsToFindThisPeer,
+		TestNetwork: s.testNetwork, Obstacles: s.listCodeObstacles, AddLANHint: s.addLANHint,
+		Members:     func(ctx context.Context) []peer.ID { return groups.OtherMembers(ctx, cfg.Node.ID(), cfg.Coord) },
+		Neighbors:   cfg.Node.Neighbors,
+		SearchesDHT: func() bool { return cfg.Node.DHTPeers()+cfg.Node.IPFSPeers()+cfg.Node.Mainline().Nodes > 0 }, MeetNeighbors: func(ctx context.Context) error {
+			if err := cfg.Node.LANStatus().Err; err != nil {
+				return err
+			}
+			return s.discoverNeighbors(ctx, netip.Prefix{})
+		}})
+	s.jobs = jobs.New(jobs.Config{Home: cfg.Home, Node: cfg.Node, Library: cfg.Library, Folder: s.folder, Offers: s.offers,
+		Serves: cfg.Service >= api.ServiceServing, Peers: cfg.Peers, Explain: s.explainDownloadError, Log: cfg.Log})
+	if cfg.TCP {
+		s.token = cfg.Token
+		if s.token == "" {
+			s.token, err = access.LoadOrCreateToken(cfg.Home)
+			if err != nil {
+				return nil, err
+			}
+		}
+		if err := s.listenTCP(); err != nil {
+			return nil, err
+		}
+		s.sessions.LoadFrom(cfg.Home, s.token)
+	}
+	if cfg.MetricsAddr.IsValid() {
+		s.open, err = access.ListenOnUserAddr(cfg.MetricsAddr, "metrics", "--metrics")
+		if err != nil {
+			return nil, err
+		}
+	}
+	return s, nil
+}
+
+// Groups returns the server of the groups.
+func (s *Server) Groups() *groups.Server { return s.groups }
+
+// Links returns the server of the links for browsers.
+func (s *Server) Links() *links.Server { return s.links }
+
+// MetricsURL returns the URL at which programs on this machine get metrics without a token, or "".
+func (s *Server) MetricsURL() string {
+	if s.open == nil {
+		return ""
+	}
+	return "http://" + access.LocalDialAddr(s.open).String() + pathMetrics
+}
+
+// URL returns the URL of the API for programs on this machine, such as http://127.0.0.1:4711. It is empty if
+// there is no TCP listener.
+func (s *Server) URL() string {
+	if s.tcp == nil {
+		return ""
+	}
+	return "http://" + access.LocalDialAddr(s.tcp).String()
+}
+
+// Open returns the address at which other machines can reach the API. It is zero if they can't.
+func (s *Server) Open() netip.AddrPort {
+	if s.tcp == nil || s.tcp.Addr().(*net.TCPAddr).IP.IsLoopback() {
+		return netip.AddrPort{}
+	}
+	return s.tcp.Addr().(*net.TCPAddr).AddrPort()
+}
+
+// NetworkURL returns the URL of the API for other machines on the local network. It is empty if the API is
+// not open to other machines, or if this machine has no address on the local network.
+func (s *Server) NetworkURL() string {
+	at := s.Open()
+	switch home := node.HomeAddr(); {
+	case !at.IsValid(), at.Addr().IsUnspecified() && !home.IsValid():
+		return ""
+	case at.Addr().IsUnspecified():
+		return "http://" + netip.AddrPortFrom(home, at.Port()).String()
+	}
+	return s.URL()
+}
+
+// TakenPort returns the saved TCP port if another program uses that port now, otherwise 0. If the port is in
+// use, this peer listens on a different one in this run.
+func (s *Server) TakenPort() int { return s.taken }
+
+// Run answers requests until ctx ends or another peer replaces this one. It then cancels open requests, waits for them, and
+// returns nil. Run can be called only once.
+func (s *Server) Run(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(s.tasks.running, cancel)()
+	g, ctx := errgroup.WithContext(api.WithLog(ctx, s.cfg.Log, s.cfg.Home))
+	s.stopping = ctx.Done()
+	if s.cfg.Service >= api.ServiceServing {
+		s.folder.RemoveTemps()
+		s.cfg.Node.AddKnownDevices(func(ctx context.Context) []peer.ID {
+			return slices.DeleteFunc(groups.OtherMembers(ctx, s.cfg.Node.ID(), s.cfg.Coord), s.isBlocked)
+		})
+		g.Go(func() error { return s.folder.RemoveSentCopies(ctx) })
+		g.Go(func() error {
+			s.links.ReopenKeptLinks(ctx, g)
+			return s.links.AnswerEnded(ctx)
+		})
+		g.Go(func() error {
+			s.groups.Run(ctx)
+			return nil
+		})
+		g.Go(func() error {
+			s.repointSharesToUserHome(ctx)
+			return nil
+		})
+	}
+	s.jobs.Run(ctx, g)
+	g.Go(func() error { return s.findings.Run(ctx) })
+	if s.cfg.Service > api.ServiceHome { // wait until the node listens: until then, requests for neighbors fail, and the web interface does not repeat them
+		chans.Await(ctx, s.cfg.Node.Listening())
+	}
+	operations := s.apiHandler(ctx, g)
+	api.Serve(ctx, g, s.control, api.StripObjectPrefix(access.GuardSocket(s.tasks.trackCommandRequests(operations))))
+	if s.tcp != nil {
+		allowed := access.SeparateOrigins(s.tcp, s.tasks.trackMutatingRequests(operations))
+		guarded := api.StripObjectPrefix(access.GuardTCP(s.tcp, s.cfg.Hosts, s.token, s.cookieName(), &s.sessions, allowed))
+		api.Serve(ctx, g, s.tcp, guarded)
+		if s.tcp6 != nil {
+			api.Serve(ctx, g, s.tcp6, guarded)
+		}
+	}
+	if s.open != nil {
+		api.Serve(ctx, g, s.open, s.publicMetricsHandler(s.open))
+	}
+	return g.Wait()
+}
+
+// Close closes the listeners and removes the socket. Run must have returned, or never have been called. It
+// may be called twice.
+func (s *Server) Close() error {
+	for _, l := range []net.Listener{s.tcp, s.tcp6, s.open} {
+		if l != nil {
+			l.Close()
+		}
+	}
+	if s.control != nil {
+		s.control.Close()
+		access.RemoveControlFiles(s.cfg.Home)
+	}
+	return nil
+}
+
+// apiHandler returns the handler of the API. Detached transfers continue after their request, in goroutines of g,
+// until ctx ends.
+func (s *Server) apiHandler(ctx context.Context, g *errgroup.Group) http.Handler {
+	mux := http.NewServeMux()
+	for _, r := range s.routeTable(ctx, g) {
+		r.AddTo(mux)
+	}
+	if s.cfg.Web != nil {
+		s.registerWebInterface(mux)
+	}
+	contents := gateway.New(s.gatewayConfig())
+	contents.ServeOn(mux)
+	s.registerMonitoringRoutes(mux)
+	if s.cfg.Pprof {
+		registerProfilingRoutes(mux)
+	}
+	return s.withConfiguredLanguage(contents.WithDrive(mux))
+}
+
+func (s *Server) gatewayConfig() gateway.Config {
+	c := gateway.Config{Library: s.cfg.Library, Node: s.cfg.Node, Coord: s.cfg.Coord, Sealed: s.cfg.Sealed, Peers: s.cfg.Peers}
+	if s.cfg.Web != nil {
+		style, _ := fs.ReadFile(s.cfg.Web, "style.css")
+		c.Style = string(style)
+	}
+	return c
+}
+
+// routeTable returns the operations. openapi.json describes each of them.
+func (s *Server) routeTable(ctx context.Context, g *errgroup.Group) []api.Route {
+	return slices.Concat(s.groups.Routes(), s.folder.Routes(), s.Doors.Routes(s.issueLoginURL), s.links.Routes(ctx, g), s.offers.Routes(ctx, g), s.jobs.Routes(ctx, g), syncfiles.Routes(s.cfg.Library), []api.Route{
+		api.On("POST", pathShares, api.Runs(s.addShare)),
+		api.On("POST", pathAddMany, api.Runs(s.addShares)).Listing("outcomes", "outcome"),
+		api.On("GET", pathShares, api.Streams(s.listShares)).Listing("shares", ""),
+		api.On("DELETE", pathShares, api.Runs(s.removeShare)).Listing("removed", "removed"),
+		api.On("POST", pathAround, api.Runs(s.listSharedDirs)).Listing("dirs", ""),
+		api.On("POST", pathAudience, api.Runs(s.changeAudience)),
+		api.On("GET", pathLastAudience, api.Objects(s.getLastAudience)),
+		api.On("POST", pathLastAudience, api.Answers(s.setLastAudience)),
+		api.On("GET", pathReach, api.Objects(s.getReachQuestions)),
+		api.On("POST", pathReach, api.Answers(s.answerReachQuestion)),
+		api.On("POST", pathLimits, api.Answers(s.changeLimits)),
+		api.On("POST", pathIPFS, api.Answers(s.switchIPFS)),
+		api.On("GET", pathSettings, api.Objects(s.readSettings)),
+		api.On("POST", pathSettings, api.Answers(s.changeSettings)),
+		api.On("POST", pathNetwork, api.Answers(s.joinNetwork)),
+		api.On("POST", pathRestart, api.Answers(s.restartDaemon)),
+		api.On("POST", pathQuit, api.Answers(s.quitDaemon)),
+		api.On("GET", pathAnswers, api.Objects(s.getAnswers)),
+		api.On("GET", pathFolders, api.Objects(s.browseFolder)),
+		api.On("POST", pathFolders+"/elsewhere", api.Answers(s.saveElsewhere)),
+		api.On("GET", pathFile, s.serveLocalFile),
+		api.On("POST", pathShow, api.Answers(s.showInFileManager)),
+		api.On("GET", pathDevice, api.Objects(s.describeDevice)),
+		api.On("GET", pathDevice+"/shares", api.Objects(s.listDeviceShares)),
+		api.On("POST", pathReplace, api.Answers(s.serveReplaceRequest)),
+		api.On("POST", pathStay, api.Runs(s.serveStayRequest)),
+		api.On("GET", pathConfig, api.Lists(s.listConfig)).Listing("settings", ""),
+		api.On("POST", pathVerify, api.Runs(s.verifyAndRepair)).Listing("verified", "verified"),
+		api.On("POST", pathCollect, api.Answers(s.collectGarbage)),
+		api.On("GET", pathEntries, api.Streams(s.listEntries)).Listing("entries", ""),
+		api.On("GET", pathFind, api.Streams(s.findShares)).Listing("hits", ""),
+		api.On("POST", pathTyped, api.Answers(judgeTyped)),
+		api.On("GET", pathPeers, api.Lists(s.listPeers)).Listing("peers", ""),
+		api.On("GET", pathNeighbors, api.Streams(s.listNeighbors)).Listing("neighbors", ""),
+		api.On("POST", pathNeighbors+"/probe", api.Runs(s.probeNeighbors)).Listing("neighbors", ""),
+		api.On("GET", pathDoctor, api.Lists(s.runDoctor)).Listing("findings", ""),
+		api.On("GET", pathNames, api.Lists(s.listTrustEntries)).Listing("names", ""),
+		api.On("POST", pathNames+"/{op}", api.Answers(s.serveTrustChange)),
+		api.On("POST", pathFollow, api.Runs(s.followDir)),
+		api.On("DELETE", pathFollow, api.Answers(s.unfollowDir)),
+		api.On("GET", pathFollow, api.Lists(s.listFollowed)).Listing("followed", ""),
+		api.On("POST", pathSync, api.Runs(s.serveSyncRequest)),
+		api.On("DELETE", pathSync, api.Answers(s.stopSyncing)),
+		api.On("GET", pathSync, api.Lists(s.listSynced)).Listing("synced", ""),
+		api.On("GET", pathStatus, api.Objects(s.getStatus)),
+		api.On("GET", api.PathID, api.Objects(func(*http.Request) (*api.Hello, error) { return s.helloEvent(), nil })),
+		api.On("GET", pathEvents, s.streamEvents),
+		api.On("GET", pathLink, api.Objects(s.getLink)),
+		api.On("GET", pathQR, s.serveQR),
+		api.On("POST", pathSessions, api.Answers(s.createLoginURL)),
+		api.On("POST", pathLogin, s.serveLogin),
+		api.On("POST", pathLogout, s.serveLogout),
+		api.On("GET", pathOpenAPI, s.serveOpenAPI),
+	})
+}

@@ -1,0 +1,161 @@
+package control
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"sync"
+
+	"github.com/p2pshare/p2pshare/cli/internal/control/access"
+	"github.com/p2pshare/p2pshare/cli/internal/control/api"
+	"github.com/p2pshare/p2pshare/node/kit/chans"
+)
+
+// tasks are the requests of commands that this peer is working on. If a command has started the peer for itself, it
+// must know whether other commands still need the peer, and whether another peer can replace it.
+type tasks struct {
+	mu      sync.Mutex
+	open    []*api.Task // guarded by mu
+	changed chans.Bell  // guarded by mu
+
+	running context.Context // ends when another peer replaces this one
+	stop    context.CancelFunc
+}
+
+func newTasks() *tasks {
+	running, stop := context.WithCancel(context.Background())
+	return &tasks{running: running, stop: stop}
+}
+
+// trackMutatingRequests returns a handler that records each request of a browser as a task, and passes it to next. Requests that
+// change nothing, such as GET /events, are not recorded. The tasks belong to the command that has started the peer, because that
+// command shows the web interface.
+func (t *tasks) trackMutatingRequests(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if access.IsMutatingRequest(r) {
+			defer t.addTask(&api.Task{Own: true})()
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// trackCommandRequests returns a handler that records each request of a command as a task, and passes it to next.
+func (t *tasks) trackCommandRequests(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == api.PathID || r.URL.Path == pathReplace || r.URL.Path == pathConfig { // these requests need no peer
+			next.ServeHTTP(w, r)
+			return
+		}
+		task := api.NewTask(r)
+		defer t.addTask(task)()
+		if t.running.Err() != nil || r.Context().Err() != nil {
+			panic(http.ErrAbortHandler) // this peer stops, so the command must begin its work with the next one
+		}
+		next.ServeHTTP(w, r.WithContext(api.WithTask(r.Context(), task)))
+	})
+}
+
+func (t *tasks) addTask(task *api.Task) (end func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.open = append(t.open, task)
+	return func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.open = slices.DeleteFunc(t.open, func(other *api.Task) bool { return other == task })
+		t.changed.Ring()
+	}
+}
+
+// stopIfTasksCanMove stops this peer if every open task can continue with another peer. Otherwise the result names a
+// task that can't. A peer without tasks is not replaced, because it is about to stop anyway.
+func (t *tasks) stopIfTasksCanMove(beforeStop func()) *Replaced {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if i := slices.IndexFunc(t.open, func(task *api.Task) bool { return !task.CanMove() }); i >= 0 {
+		return &Replaced{Busy: t.open[i].What()}
+	}
+
+	beforeStop()
+	for _, task := range t.open {
+		task.Move()
+	}
+	if len(t.open) > 0 {
+		t.stop()
+	}
+	return &Replaced{Replaced: t.running.Err() != nil}
+}
+
+// describeOldest returns what the peer has been working on for the longest time, or "".
+func (t *tasks) describeOldest() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.open) == 0 {
+		return ""
+	}
+	return t.open[0].What()
+}
+
+// NextForOthers describes a task for which this peer must keep running, or returns "". Such a task belongs to a command that did
+// not start the peer, and that can't continue without it. The channel is closed when any task ends. The result is always "" for a
+// daemon, which stops when it is told to.
+func (s *Server) NextForOthers() (what string, changed <-chan struct{}) {
+	if !s.cfg.Temporary || s.IsReplaced() {
+		return "", nil
+	}
+	s.tasks.mu.Lock()
+	defer s.tasks.mu.Unlock()
+	for _, task := range s.tasks.open {
+		if !task.Own && !task.Reads && !task.Resumes() {
+			return task.What(), s.tasks.changed.Next()
+		}
+	}
+	return "", nil
+}
+
+// Hold records a task for a program that serves others with its own peer. Another peer may replace this one during the task. The
+// returned context ends with ctx, or when the peer is replaced. The caller calls end when it no longer serves.
+func (s *Server) Hold(ctx context.Context, what string) (_ context.Context, end func()) {
+	task := &api.Task{Own: true}
+	task.Describe(what, true)
+	endTask := s.tasks.addTask(task)
+	ctx, cancel := context.WithCancel(ctx)
+	stop := context.AfterFunc(s.tasks.running, cancel)
+	return ctx, func() {
+		stop()
+		cancel()
+		endTask()
+	}
+}
+
+// IsReplaced reports whether another peer of the same data directory replaces this one.
+func (s *Server) IsReplaced() bool { return s.tasks.running.Err() != nil }
+
+// ReplaceRequest is the body of POST /replace. A command sends it if it needs a peer that can do more than the running
+// one, which another command has started for itself.
+type ReplaceRequest struct {
+	Service api.Service `json:"service"`         // what the new peer will do
+	Stays   bool        `json:"stays,omitempty"` // true: the new peer runs until it is stopped
+}
+
+// Replaced reports whether the running peer stops now, so that the sender of the request can start another one.
+type Replaced struct {
+	Replaced bool   `json:"replaced"`
+	Busy     string `json:"busy,omitempty"` // what the peer has to finish first, for example "sending photo.jpg"
+}
+
+func (*Replaced) Event() string { return "replaced" }
+
+// serveReplaceRequest answers POST /replace.
+func (s *Server) serveReplaceRequest(_ *http.Request, req ReplaceRequest) (api.Event, error) {
+	if !s.cfg.Temporary || req.Service < s.cfg.Service || (req.Service == s.cfg.Service && !req.Stays) {
+		return &Replaced{}, nil // this peer can do it itself
+	}
+
+	commands := s.stays.listAddingCommands()
+	return s.tasks.stopIfTasksCanMove(func() {
+		if req.Stays {
+			s.handOverShares(commands)
+		}
+	}), nil
+}

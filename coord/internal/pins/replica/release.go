@@ -1,0 +1,219 @@
+package replica
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/p2pshare/p2pshare/coord/internal/state/pinset"
+	"github.com/p2pshare/p2pshare/coord/report"
+	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
+)
+
+// Rules for deleting a replica. The group's state must allow it, and this member must have checked that
+// nothing gets lost:
+//
+//	pinned, but planned elsewhere   all planned holders have proved their replicas to this member; but see pinnedversions.go
+//	an earlier version of a name    judgeVersions has ended it, a person has named it, or the holders of the name have proved
+//	                                theirs; for the one exception, see loans.go
+//	unpinned                        it was pinned in this epoch, and was unpinned a while ago (RegretFor), or a pin needs its space
+//	otherwise                       the replica stays: see Purpose
+const (
+	// This member deletes replicas only if it had contact with a leader within leaderContactMax.
+	leaderContactMax = 5 * time.Second
+	// RegretFor is how long a replica stays after it was unpinned or replaced, in case it is pinned again. It is
+	// deleted earlier after Discard. A replica that was unpinned while this member did not
+	// run stays for regretLeast at least.
+	RegretFor   = 24 * time.Hour
+	regretLeast = 10 * time.Minute
+	// releaseAgain is the time between two checks whether unpinned replicas can be deleted.
+	releaseAgain = 5 * time.Second
+)
+
+// verdict is how long a replica stays that the plan does not assign to this member.
+type verdict int
+
+const (
+	goesNow     verdict = iota
+	staysIfRoom         // it is unpinned, and stays for its last day unless a pin needs the space
+	stays
+)
+
+// ending records since when a stored replica is not pinned.
+type ending struct {
+	at      time.Time
+	removal uint64 // log index at which its name was unpinned; 0: it was replaced, or had no name
+}
+
+// deleteUnneededReplicas deletes replicas that are not needed. It does nothing while this member is not up to date,
+// because the member may have missed the command that pins the content. It keeps content that another group of this
+// peer may want.
+func (r *Replicator) deleteUnneededReplicas(ctx context.Context, ids []content.ID, now time.Time) {
+	if !r.isUpToDate() {
+		return
+	}
+	defer r.hasJudged.Store(true)
+	hasNothingToJudge := len(ids) == 0 && !r.hasDiscardRequests() && len(r.listLoans()) == 0
+	if hasNothingToJudge || r.Copies.IsUnmounted() {
+		r.Copies.setExpendable(r.Group, nil)
+		r.spare = nil
+		r.pinnedVersions = 0
+		return
+	}
+
+	isCountChanged := len(ids) != len(r.unpinned)+r.pinnedVersions
+	hasNews := isCountChanged || len(r.queue) > 0 || r.hasDiscardRequests() || r.Copies.isRoomRequested(now) || r.isAnyLoanDue()
+	if !hasNews && now.Sub(r.released) < releaseAgain {
+		return // all of them stay for a while, so do not check the disk in each step
+	}
+	r.released = now
+
+	all := r.fillShelf(slices.Concat(ids, r.listDiscarded()))
+	fates := r.judgeUnpinned(all, now)
+	pinnedFates := r.judgePinnedVersions(all, ids, now)
+	maps.Copy(fates, pinnedFates)
+	r.pinnedVersions = len(pinnedFates)
+
+	r.spare = nil
+	awaiting := map[content.ID]bool{}
+	for _, id := range ids {
+		if ctx.Err() != nil {
+			return
+		}
+		if r.Copies.HoldingOf(id).Fetching {
+			continue
+		}
+
+		f := fates[id]
+		awaiting[id] = f.fate == lastComplete
+		v := r.judgeReplica(id, f, now)
+		mayMakeRoom := v == staysIfRoom || (f.lookup != "" && !r.isPinned(id) && r.Copies.isKeptForGroup(id, r.Group, r.epoch))
+		switch {
+		case (v == stays && !mayMakeRoom) || r.Member.WantedElsewhere(id):
+		case v == goesNow:
+			r.releaseReplica(ctx, id)
+		case !r.Copies.IsForOthers(id, r.Group): // otherwise its release frees nothing
+			r.spare = append(r.spare, spareReplica{id, f, v == staysIfRoom})
+		}
+	}
+	r.setAwaitingSuccessor(awaiting)
+	r.forgetDiscards(now)
+
+	r.Member.SettleQuota() // entrusted versions do not count against the capacity
+	sortSpare(r.spare)
+	r.repayLoans(ctx, now)
+	r.makeRequestedRoom(ctx, now)
+}
+
+// HasJudged reports whether this member has looked for unpinned replicas since it started. Only then does it know which
+// versions of an earlier epoch the group keeps.
+func (r *Replicator) HasJudged() bool { return r.hasJudged.Load() }
+
+func (r *Replicator) isUpToDate() bool {
+	age := r.Raft.Age()
+	return r.Raft.CaughtUp() && age >= 0 && age <= leaderContactMax
+}
+
+// judgeReplica applies the rules at the beginning of this file. It also requests missing proofs, and records since when the
+// content is unpinned.
+func (r *Replicator) judgeReplica(id content.ID, f replicaFate, now time.Time) verdict {
+	switch _, pinned := r.State.Pin(id); {
+	case !r.Copies.Has(id):
+		return r.judgePartialDownload(id)
+	case pinned:
+		return r.judgeMovedReplica(id, f, now)
+	case !r.Copies.isKeptForGroup(id, r.Group, r.epoch):
+		return stays
+	}
+	end, known := r.unpinned[id]
+	if !known || end.removal != f.removal {
+		end = ending{r.estimateUnpinTime(f.endedAt, now), f.removal}
+		r.unpinned[id] = end
+	}
+	r.Copies.setEntrusted(id, f.move == entrusted)
+
+	isDiscarded := f.isDiscarded || (f.lookup == "" && len(r.listDiscards(id)) > 0)
+	hasExpired := f.fate == ended && now.Sub(end.at) >= r.Regret
+	switch {
+	case f.fate == lastComplete:
+		return stays
+	case isDiscarded || hasExpired || f.move == moved:
+		return goesNow
+	case f.move == entrusted || f.isVersion():
+		return stays
+	}
+	return staysIfRoom
+}
+
+// judgePartialDownload keeps the files of a directory that was replaced during its download, because the new version needs most of
+// them. Otherwise a folder that changes faster than it is copied would never be complete.
+func (r *Replicator) judgePartialDownload(id content.ID) verdict {
+	was, known := r.State.Removed(id)
+	if !known || was.Kind != pinset.KindDir {
+		return goesNow
+	}
+	current, _ := r.State.Resolve(share.Name(was.Name).Lookup())
+	place, _ := r.plan.Place(current.ID)
+	isAwaited := (slices.Contains(place.Holders, r.Self) || r.CanStandIn(r.plan, current.ID)) && !r.Copies.Has(current.ID)
+	if isAwaited && r.Problem(current.ID) != report.ProblemRoom {
+		return stays
+	}
+	return goesNow
+}
+
+func (r *Replicator) judgeMovedReplica(id content.ID, f replicaFate, now time.Time) verdict {
+	place, _ := r.plan.Place(id)
+	if slices.Contains(place.Holders, r.Self) || f.lookup != "" || !r.checkOrRequestProofs(id, now) {
+		return stays
+	}
+	return goesNow
+}
+
+// releaseReplica deletes a replica, unless it is also kept for another group.
+func (r *Replicator) releaseReplica(ctx context.Context, id content.ID) {
+	if r.Copies.IsForOthers(id, r.Group) {
+		if err := r.Copies.unmarkKeptForGroup(id, r.Group); err != nil {
+			r.Log.Warn("recording that a replica is no longer needed failed", "id", id, "err", err)
+		}
+		return
+	}
+	r.Copies.Drop(ctx, id)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.proofs, id)
+}
+
+// estimateUnpinTime returns the time at which content was unpinned or replaced. Normally this is now, because this member
+// has just noticed the change. After a start, the change can be long ago. Then its time is logged, which comes from the
+// leader's clock and may be wrong. So the replica stays for at least regretLeast.
+func (r *Replicator) estimateUnpinTime(logged, now time.Time) time.Time {
+	if r.HasJudged() || logged.IsZero() {
+		return now
+	}
+	return now.Add(-min(max(now.Sub(logged), 0), r.Regret-regretLeast))
+}
+
+// forgetPinnedEndings stops counting content as unpinned if it was pinned again, or deleted.
+func (r *Replicator) forgetPinnedEndings() {
+	for id := range r.unpinned {
+		if r.isPinned(id) || !r.Copies.Has(id) {
+			delete(r.unpinned, id)
+			r.Copies.setEntrusted(id, false)
+		}
+	}
+}
+
+func (r *Replicator) setAwaitingSuccessor(ids map[content.ID]bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.awaiting = ids
+}
+
+// awaitsSuccessor reports whether a replica is the last complete version of its name.
+func (r *Replicator) awaitsSuccessor(id content.ID) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.awaiting[id]
+}

@@ -1,0 +1,328 @@
+// Package replica stores this peer's replicas of pinned content, as planned by its groups. It downloads,
+// verifies and repairs replicas, asks other members to prove theirs, and deletes a replica when enough other
+// members have one.
+//
+// It does not decide what is pinned or which member stores it. That is in the group's state,
+// coord/internal/state/pinset.
+//
+// Start reading with Replicator and its method reconcileStore in this file. Each group has one Replicator. report.go
+// finds the differences between the plan and the disk, and informs the leader. fetch.go, scrub.go, prove.go
+// and release.go act on them. versions.go knows the earlier versions of names. thinning.go decides which of them stay, with
+// first.go and discard.go. room.go and loans.go make room for a pin, and review.go moves versions with their names.
+// standin.go and volunteer.go store pins that the plan assigns to others.
+// Inventory in store.go is shared by all groups: it has the store and its content.
+package replica
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/coord/internal/state/pinset"
+	"github.com/p2pshare/p2pshare/coord/internal/state/raftnode"
+	"github.com/p2pshare/p2pshare/coord/internal/state/record"
+	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/coord/report"
+	"github.com/p2pshare/p2pshare/node/kit/chans"
+	"github.com/p2pshare/p2pshare/share/content"
+	"golang.org/x/sync/errgroup"
+)
+
+const (
+	loadRetry      = 10 * time.Second       // time until the store is read again after an error
+	ReplicateEvery = time.Second            // time between two calls of Replicator.reconcileStore if nothing changes; longer in a large group
+	ReplicateLeast = 100 * time.Millisecond // shortest time between two calls of Replicator.reconcileStore
+	// busyPauseFactor and idlePauseFactor limit the processor time that Replicator.reconcileStore uses in a large
+	// group. The pause after a step is this many times as long as the step took to compare the state with the
+	// store. idlePauseFactor applies if there was nothing to do.
+	busyPauseFactor = 25
+	idlePauseFactor = 100
+)
+
+type Config struct {
+	Group  record.GroupID
+	Dir    string // has this member's files of the group
+	Self   pinset.Peer
+	Raft   *raftnode.Node
+	Copies *Inventory
+	Scrub  time.Duration // period in which each replica is verified
+	Regret time.Duration // how long a replica stays after it was unpinned; 0: RegretFor
+	Member Member
+	// IsSecondName reports whether a lookup form only keeps a version of another name.
+	IsSecondName func(string) bool
+	Log          *slog.Logger
+}
+
+// Member is this peer's membership of the group.
+type Member interface {
+	// Name returns the group's local name.
+	Name() string
+	AddrsOf(peer.ID) peer.AddrInfo
+	// Adopts reports whether the user's own files, which this peer shares without copying them, count as its
+	// replicas.
+	Adopts() bool
+	// NextPulse returns a channel that is closed at the group's next regular check.
+	NextPulse() <-chan struct{}
+	// Report sends a report to the leader, which may be this member.
+	Report(ctx context.Context, leader peer.ID, r wire.Report) error
+	// Ask sends a request to a member, which may be this one.
+	Ask(context.Context, pinset.Peer, wire.Request) (wire.Answer, error)
+	// WantedElsewhere reports whether another group may need this peer's replica of a content.
+	WantedElsewhere(content.ID) bool
+	// SettleQuota updates the store's quota after this peer's capacity has changed.
+	SettleQuota()
+}
+
+// Replicator keeps this member's replicas as the group plans them. Each step compares the state with the
+// store, starts downloads and deletions, and reports differences to the leader.
+//
+// Replicas are made and deleted in the order below. After a crash, the next step continues where the last one
+// has stopped.
+//
+//	planned here → downloaded, verified and on disk → reported → in the state
+//	planned elsewhere → N other members have verified replicas → removed from the state → deleted
+type Replicator struct {
+	Config
+
+	wake    chan struct{} // capacity 1; signals that a step is needed
+	urgent  chan struct{} // capacity 1; signals that a replica needs to be verified or repaired
+	fetches sync.WaitGroup
+	results chan fetchResult // capacity FetchesMax, enough for all downloads whose result was not processed yet
+
+	// Only used by the goroutine that runs the method runReconcileLoop:
+	retries  retries
+	reported map[content.ID]time.Time // when a difference between the store and the group's state was last reported to the leader
+	leader   peer.ID                  // the group's leader at the last step of the loop
+	active   map[content.ID]context.CancelFunc
+	State    *pinset.State // the group's state at the last step of the loop
+	epoch    pinset.Digest // epoch of State, see EpochOfState
+	unpinned map[content.ID]ending
+	released time.Time // time of the last check for replicas to delete
+	plan     *pinset.Plan
+	queue    []content.ID // content to download now
+
+	volunteered    map[content.ID]bool // see volunteer.go
+	pinnedVersions int                 // number of replicas that stay as pinnedversions.go describes
+
+	spare []spareReplica // as of the last check for replicas to delete, sorted by sortSpare
+
+	attrs     knownAttrs
+	deletions storedList[deletion]
+	loans     storedList[loan]
+	displaced storedList[displacement]
+
+	standIns   standIns
+	reviews    reviews
+	copying    versionCopies
+	hasJudged  atomic.Bool // see HasJudged
+	awaitsPins atomic.Bool // a pin is to be downloaded, so earlier versions wait
+	labeling   sync.Mutex  // held while a purpose is read, changed and saved
+
+	mu         sync.Mutex
+	lastReport time.Time                     // guarded by mu: time of the last successful report
+	problems   map[content.ID]report.Problem // guarded by mu: why the last download failed
+	accused    []wire.Accusation             // guarded by mu: failed proofs that were not reported yet
+	repairs    []content.ID                  // guarded by mu: replicas to verify after those in the field suspected, but before all others
+	suspected  []content.ID                  // guarded by mu: replicas to verify first
+	discards   map[content.ID][]Discard      // guarded by mu
+	awaiting   map[content.ID]bool           // guarded by mu: see awaitsSuccessor
+	declined   map[content.ID]declinedPin    // guarded by mu
+	refusals   map[content.ID]refusal        // guarded by mu: for the downloads with ProblemRoom
+	proofs     map[content.ID]proofState     // for each content, the last proof that the members chosen to store it have their replicas
+
+	discardsApplied chan struct{} // guarded by mu: closed and replaced after each check for replicas to delete
+
+	toProve chan content.ID // capacity proofsPending; hold mu when sending to it
+}
+
+// Open reads the store, and retries until it succeeds. It returns nil if ctx ends first.
+func Open(ctx context.Context, c Config) *Replicator {
+	for logged := false; ; logged = true {
+		err := c.Copies.Load(ctx)
+		if err == nil {
+			break
+		}
+		if !logged && ctx.Err() == nil {
+			c.Log.Error("the replica store can't be read: this member provides no replicas until it can", "err", err)
+		}
+		if chans.Await(ctx, time.After(loadRetry)) != nil {
+			return nil
+		}
+	}
+
+	c.Regret = cmp.Or(c.Regret, RegretFor)
+	r := &Replicator{
+		Config:   c,
+		wake:     make(chan struct{}, 1),
+		urgent:   make(chan struct{}, 1),
+		results:  make(chan fetchResult, FetchesMax),
+		retries:  retries{tries: map[content.ID]retryState{}},
+		reported: map[content.ID]time.Time{},
+		active:   map[content.ID]context.CancelFunc{},
+		problems: map[content.ID]report.Problem{},
+		attrs:    knownAttrs{stored: map[content.ID][]content.ID{}},
+		unpinned: map[content.ID]ending{},
+		discards: map[content.ID][]Discard{},
+		declined: map[content.ID]declinedPin{},
+		standIns: standIns{chosen: map[content.ID]bool{}},
+		refusals: map[content.ID]refusal{},
+		proofs:   map[content.ID]proofState{},
+		toProve:  make(chan content.ID, proofsPending),
+		reviews:  reviews{wake: make(chan struct{}, 1), offered: map[string]bool{}},
+		copying:  versionCopies{attrsTries: map[content.ID]int{}, declined: map[content.ID]declinedVersion{}},
+
+		discardsApplied: make(chan struct{}),
+	}
+	r.deletions.open(c, deletionsName)
+	r.loans.open(c, loansName)
+	r.displaced.open(c, displacedName)
+	r.countLoans()
+	return r
+}
+
+func (r *Replicator) Run(ctx context.Context) error {
+	defer r.Copies.setExpendable(r.Group, nil)
+
+	tasks, ctx := errgroup.WithContext(ctx)
+	tasks.Go(func() error { return r.runReconcileLoop(ctx) })
+	tasks.Go(func() error { return r.sendHeartbeats(ctx) })
+	tasks.Go(func() error { return r.keepScrubbing(ctx) })
+	tasks.Go(func() error { return r.watchForDamagedReplicas(ctx) })
+	tasks.Go(func() error { return r.keepRequestingProofs(ctx) })
+	tasks.Go(func() error { return r.requestQueuedProofs(ctx) })
+	tasks.Go(func() error { return r.keepReviewing(ctx) })
+	tasks.Go(func() error { return r.keepStandingIn(ctx) })
+	return tasks.Wait()
+}
+
+// Wake makes the Replicator compare its replicas with the plan again soon.
+func (r *Replicator) Wake() { chans.TrySend(r.wake, struct{}{}) }
+
+func (r *Replicator) runReconcileLoop(ctx context.Context) error {
+	defer r.collectFinishedFetches()
+	defer r.fetches.Wait()
+
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	var changed <-chan struct{}
+	var notBefore time.Time
+	var steps stepTimes
+	soon := func() { timer.Reset(max(0, time.Until(notBefore))) }
+
+	for {
+		select {
+		case <-changed:
+			changed = nil
+			if len(r.queue) == 0 { // otherwise, the end of a download triggers the next step
+				soon()
+			}
+		case <-r.wake:
+			soon()
+		case f := <-r.results:
+			r.recordFetchResult(f)
+			r.startFetches(ctx)
+			if f.err == nil || len(r.queue) == 0 {
+				soon()
+			}
+		case <-timer.C:
+			changed = r.Raft.FSM.Changed()
+			least, regular := steps.choosePauses(r.reconcileStore(ctx))
+			timer.Reset(regular)
+			notBefore = time.Now().Add(least)
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// stepTimes remembers how long the last call of reconcileStore took to compare.
+type stepTimes struct{ last time.Duration }
+
+// choosePauses returns the shortest and the regular pause after a step. It goes by the faster of the last two steps.
+// Otherwise one stall of the machine or its disk would stop the replication for many times as long.
+func (s *stepTimes) choosePauses(settled bool, took time.Duration) (least, regular time.Duration) {
+	faster := min(took, s.last)
+	s.last = took
+
+	factor := time.Duration(busyPauseFactor)
+	if settled {
+		factor = idlePauseFactor
+	}
+	return max(ReplicateLeast, busyPauseFactor*faster), max(ReplicateEvery, factor*faster)
+}
+
+// reconcileStore does everything that is due. It returns whether the store matches the group's state (settled), and how
+// long the comparison took.
+func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took time.Duration) {
+	now := time.Now()
+	r.collectFinishedFetches()
+	r.Member.SettleQuota()
+
+	state, plan := r.Raft.Plan()
+	if _, member := state.Member(r.Self); !member || !r.Raft.HasJoined(state) {
+		return false, 0
+	}
+
+	have := r.Copies.Snapshot()
+	d := compareWithStore(state, plan, r.Self, have)
+	r.addVolunteered(&d, plan)
+	withoutAttrs := r.findMissingAttrs(state, have, d)
+	incomplete := slices.Concat(d.missing, withoutAttrs)
+	took = time.Since(now)
+
+	isStateNew := r.State == nil || r.State.Index() != state.Index()
+	r.State = state
+	r.plan = plan
+	r.epoch = EpochOfState(state)
+	r.queue = r.retries.listDueDownloads(incomplete, now)
+	r.forgetPinnedEndings()
+	if isStateNew {
+		r.forgetOutdatedDeletions()
+	}
+	r.recordPurposes(d.listWanted(state)) // do this before the download, because a replica without a recorded group is never deleted after it is unpinned
+	r.cancelUnplannedDownloads(d, withoutAttrs)
+
+	for _, id := range r.Copies.Partials() {
+		if !d.planned[id] {
+			d.drop = append(d.drop, id)
+		}
+	}
+	r.deleteUnneededReplicas(ctx, d.drop, now) // before the downloads, which may need the space
+	r.retryWithMoreRoom()
+	r.startFetches(ctx)
+
+	d.spare = slices.DeleteFunc(d.spare, func(id content.ID) bool { return !r.checkOrRequestProofs(id, now) })
+	r.reportChangesToLeader(ctx, d, now)
+	r.setRepairQueue(append(d.repair, r.listDamagedVersions(have)...))
+
+	r.awaitsPins.Store(r.isAnyUntried(d.missing))
+	if !r.awaitsPins.Load() {
+		chans.TrySend(r.reviews.wake, struct{}{})
+	}
+	r.leader = r.Raft.Leader()
+
+	differences := len(d.missing) + len(d.gone) + len(d.stored) + len(d.spare) + len(d.repair)
+	settled = differences == 0 && len(d.drop) <= len(r.unpinned)+r.pinnedVersions
+	return settled, took
+}
+
+func (r *Replicator) cancelUnplannedDownloads(d storeDiff, withoutAttrs []content.ID) {
+	isUnwanted := func(id content.ID) bool { return !d.planned[id] && !slices.Contains(withoutAttrs, id) }
+	for id, cancel := range r.active {
+		if isUnwanted(id) {
+			cancel()
+		}
+	}
+	maps.DeleteFunc(r.retries.tries, func(id content.ID, _ retryState) bool { return isUnwanted(id) })
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	maps.DeleteFunc(r.problems, func(id content.ID, _ report.Problem) bool { return !d.planned[id] })
+	maps.DeleteFunc(r.refusals, func(id content.ID, _ refusal) bool { return r.problems[id] != report.ProblemRoom })
+}

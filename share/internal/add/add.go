@@ -1,0 +1,518 @@
+package add
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+	"unicode/utf8"
+
+	"github.com/p2pshare/p2pshare/node/kit/osfile"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/store/listing"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/manifest"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+	"golang.org/x/sync/semaphore"
+)
+
+// Options has the same fields as share.AddOptions, which documents them.
+type Options struct {
+	Name             string
+	Hidden           bool
+	Exclude          []string
+	DropRestrictions bool
+	Scope            report.Scope
+	Term             report.Term
+	Area             report.Area
+	HeldBack         report.Network
+	Mirrors          []string
+	Note             string
+	Watch            bool
+	Narrow           bool
+	MovedFrom        string
+	Lstat            func(path string) (fs.FileInfo, error)
+	Progress         func(report.Progress)
+	Warn             func(string)
+	WarnMessage      func(report.Message)
+}
+
+// Add shares the file or directory at path; see Library.Add of package share.
+func (ad *Adder) Add(ctx context.Context, path string, o Options) (report.Share, error) {
+	o.Lstat = nil
+	ad.ReadSpellings(path)
+	job := &addJob{adder: ad, path: path, options: o.readExclusionsFor(path), writers: new(writersDeadline)}
+	s, _, err := job.addPathForUser(ctx)
+	return s, err
+}
+
+// ReadSpellings calls Catalog.ReadSpellings for paths that may be relative.
+func (ad *Adder) ReadSpellings(paths ...string) {
+	absolute := make([]string, len(paths))
+	for i, path := range paths {
+		absolute[i], _ = filepath.Abs(spelling.Disambiguate(path)) // the job reports the error
+	}
+	ad.Catalog.ReadSpellings(absolute...)
+}
+
+// readExclusionsFor returns o with patterns in place of the paths in Exclude.
+func (o Options) readExclusionsFor(path string) Options {
+	if dir, err := filepath.Abs(spelling.Disambiguate(path)); err == nil { // the job reports the error
+		o.Exclude = disk.ReadProgramExclusions(o.Exclude, dir)
+	}
+	return o
+}
+
+// addPathForUser runs the job for the user. If a comparison finds the files unchanged, unchangedKey is the key
+// of their record. Otherwise unchangedKey is 0.
+func (a *addJob) addPathForUser(ctx context.Context) (_ report.Share, unchangedKey catalog.Key, err error) {
+	if a.path == "" {
+		return report.Share{}, 0, fmt.Errorf("an empty path: %w", report.ErrNotShareable)
+	}
+	a.path, err = filepath.Abs(spelling.Disambiguate(a.path))
+	if err != nil {
+		return report.Share{}, 0, err
+	}
+	if err := a.checkRequest(); err != nil {
+		return report.Share{}, 0, err
+	}
+
+	typed := a.path
+	a.chooseSpelling()
+	holder, isNameTaken := a.adder.FindNameHolder(a.path, a.options)
+	a, s, err := a.runWithRetries(ctx)
+	if err != nil {
+		return s, 0, err
+	}
+
+	if err := a.replaceOtherSpellings(s, typed); err != nil {
+		a.warnf("", "it may still be shared under another path: %v", err)
+	}
+	if isNameTaken {
+		a.warnf("add.name_taken", "the name %s now means %s, and no longer %s; --name gives it another name",
+			names.Escape(string(s.Name)), names.Escape(s.Path), names.Escape(holder.Path))
+		a.stopWatching(holder)
+	}
+	a.scheduleFinishing(s)
+	a.warnAndLiftRestriction(ctx, s)
+	a.adder.restrictRealPlaces(s)
+	a.rememberOwnExclusion()
+	a.applyExclusionsToOthers(ctx)
+	if a.options.Watch || a.previous.Watch != nil {
+		a.adder.Watcher.Reload()
+	}
+
+	if a.run == runCompare {
+		unchangedKey = a.previous.Key
+	}
+	return s, unchangedKey, nil
+}
+
+// checkRequest returns an error if the user must not share a.path, which is absolute, or not with this scope.
+func (a *addJob) checkRequest() error {
+	if a.options.Scope.ByID && a.owner.Kind != report.OwnerPin {
+		return report.Explainf(report.ErrRefused, "only pinned content is shared by its ID alone")
+	}
+	if a.options.Scope.ByLink && !a.options.Scope.Unlisted {
+		return report.Explainf(report.ErrRefused, "a share for people with its link must also be unlisted")
+	}
+
+	people := a.options.Scope.People()
+	if len(people) > report.SharePeopleMax {
+		return fmt.Errorf("a share can be for at most %d people, not for %d", report.SharePeopleMax, len(people))
+	}
+	for _, to := range people {
+		if _, err := names.ParsePeerID(to.String()); err != nil {
+			return fmt.Errorf("invalid device ID to share with: %w", err)
+		}
+	}
+
+	const sep = string(filepath.Separator)
+	if strings.Contains(a.path+sep, sep+disk.OldDir+sep) {
+		return fmt.Errorf("old versions of a followed folder may be restricted, so copy them to another folder to share them: %w", report.ErrNotShareable)
+	}
+	if !utf8.ValidString(a.path) { // the catalog stores paths as JSON, which would change this path
+		return fmt.Errorf("the path \"%s\" is not UTF-8: %w: %w", names.Escape(a.path), report.ErrNotShareable, names.ErrBadName)
+	}
+	return nil
+}
+
+// addJob adds a file or directory for the user, scans a watched share, or refreshes a share.
+type addJob struct {
+	adder    *Adder
+	path     string
+	options  Options
+	progress *report.Meter
+	ownership
+	pinning
+	exclusions
+	isDir bool
+	// lifted is the restriction of the directory itself, which the user replaces by naming it; nil: there is none.
+	lifted *report.Scope
+	// mayMeetRenamed is true if some restricted entry may have another name by now; see carryOverRestriction.
+	mayMeetRenamed bool
+
+	own      []disk.Identity // files and directories in this peer's data directories
+	key      catalog.Key
+	previous catalog.Record // the share to replace; its Key is 0 if there is none
+	// known has the records of path that were read just before a run that only compares. Otherwise it is nil.
+	known      *catalog.PathRecords
+	window     *recordWindow // for the files of previous during a walk of all of them; otherwise nil
+	others     otherRecords
+	equalFiles sync.Map // content.ID → filesByInode; see listRecordsOfFile
+	// reading limits the files that concurrent jobs read, by their total size; nil: no limit.
+	reading *semaphore.Weighted
+
+	writers    *writersDeadline // nil: the job does not wait for a file that is being written
+	unfinished pathList         // the files that were still being written after that wait
+	finishing  finishingFiles
+
+	batch      []catalog.HashedFile // hashed files to record next
+	batchBytes int64                // approximate size of the outboards (hash trees) of these files
+	recorded   int
+
+	run  runKind
+	diff *recordDiff // nil unless the job may still keep the key of the previous share
+	// listings are the listings and attributes that the job has made. Until they are recorded, only this keeps them on the disk.
+	listings []*listing.File
+	// warned contains the warnings of an earlier run, so that the next run does not repeat them.
+	warned map[string]bool
+
+	// watch is the record of a watched share, or nil if the share is not watched.
+	watch *catalog.WatchRecord
+	// updatedKey is the key of the share to update; 0: the user adds the path.
+	updatedKey catalog.Key
+	// seq is the sequence number of the share from which the options were read, or 0 if the caller has given
+	// them. The job fails if the number has changed, because the options may then be outdated.
+	seq int64
+	// movedID is the content that the path must have; zero: any. See AddMoved.
+	movedID content.ID
+	// editedUnlisted makes a share unlisted if its content has changed: peers then find it only by its exact
+	// name or ID.
+	editedUnlisted bool
+	enter          func(dir string) // if set, called with the absolute path before a directory is read
+	limits         *scanLimits      // the files that a scan visits; nil: all
+
+	hashed      atomic.Int64 // number of hashed bytes
+	hashedFiles atomic.Int64 // number of hashed files
+	movedFiles  atomic.Int64 // number of files recognised as moved
+	grows       atomic.Bool  // true if the share keeps the previous version of a file that is still growing; another scan is then needed after growthRest
+
+	refused         error // error if Options.Narrow forbids the job; guarded by progress.Exclusive
+	problems        report.Problems
+	ignores         *disk.IgnoreFiles // ignore files that the walk has applied; nil for a single file
+	previousListing *previousListing  // previous version of the directory, opened when needed; used only by the goroutine of the walk
+	unchanged       bool              // true if the shared files have not changed
+	problemsChanged bool              // true if only the list of problems has changed
+	diskMissing     bool              // true if a disk that was mounted in the directory is missing
+	hasTakenOut     bool              // true if a rule leaves out a file of the previous version
+	linked          bool              // true if the walk has followed a symbolic link to a directory in the share
+
+	links    map[string]string // see disk.Walker.Links
+	repeated linkedFiles
+}
+
+// readAndShare reads the file or directory at a.path, and shares it in place of the previous share of this path.
+func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
+	if a.options.Watch {
+		a.watch = &catalog.WatchRecord{Scanned: time.Now().UnixNano()}
+	}
+
+	s, info, err := a.checkAndDescribeShare()
+	if err != nil {
+		return report.Share{}, err
+	}
+	if err := a.loadAndCheckPreviousShare(info); err != nil {
+		return report.Share{}, err
+	}
+
+	if a.updatedKey != 0 {
+		s.SuspendedBy = a.previous.SuspendedBy
+	}
+
+	a.isDir = info.IsDir()
+	if err := a.loadRestrictions(); err != nil {
+		return report.Share{}, err
+	}
+	s.Term = a.adder.Access.Terms.Now().ContinueTerm(a.previous, s.Term)
+	if a.options.Narrow {
+		why, err := a.findPathRestriction(a.path)
+		if err != nil {
+			return report.Share{}, err
+		}
+		if why != nil {
+			a.refuseRestrictedEntry(a.path, why)
+			return report.Share{}, a.refused
+		}
+	}
+
+	if a.watch != nil {
+		a.watch.HowAdded = a.describeOptions()
+		a.watch.Disk = catalog.MarkDisk(a.path, info)
+	}
+	if info.IsDir() {
+		end, err := a.acquireReadSlot(ctx, manyBytes)
+		if err != nil {
+			return report.Share{}, err
+		}
+		defer end()
+	}
+
+	if a.owner.Kind == report.OwnerPin && !a.adder.Files.IsTemporary(a.path) {
+		a.backup = a.adder.Backups.Begin(a.path, a.forPin, a.progress)
+		defer a.backup.Close()
+	}
+
+	if a.limits != nil {
+		return a.publishChangedFiles(ctx, s)
+	}
+	if a.run == runCompare {
+		return a.republishUnchanged(ctx, s, info)
+	}
+	return a.hashAndPublish(ctx, s, info)
+}
+
+// checkAndDescribeShare returns the share without its content ID and size. It returns an error if the path can't be
+// shared.
+func (a *addJob) checkAndDescribeShare() (s report.Share, info fs.FileInfo, err error) {
+	s = report.Share{
+		Path:     a.path,
+		Owner:    a.owner,
+		Kind:     names.KindFile,
+		Files:    1,
+		State:    report.StateShared,
+		Scope:    a.options.Scope,
+		Added:    time.Now().UTC().Truncate(time.Second),
+		Mirrors:  a.options.Mirrors,
+		Watched:  a.options.Watch,
+		HeldBack: a.options.HeldBack,
+		Term:     a.options.Term,
+		Area:     a.options.Area,
+	}
+	s.Area = a.adder.Access.Terms.Now().SettleArea(s)
+
+	s.Name, err = names.ParseName(cmp.Or(a.options.Name, filepath.Base(a.path)))
+	if err != nil {
+		return s, nil, err
+	}
+	s.Note, err = manifest.ParseNote(a.options.Note)
+	if err != nil {
+		return s, nil, err
+	}
+
+	lstat := disk.Lstat
+	if a.options.Lstat != nil {
+		lstat = a.options.Lstat
+	}
+	info, err = lstat(a.path)
+	plain := err == nil && osfile.IsRegular(info)
+	if !plain {
+		info, err = disk.Stat(a.path)
+		if err != nil {
+			return s, nil, err
+		}
+	}
+	if !info.IsDir() && !osfile.IsRegular(info) {
+		return s, nil, fmt.Errorf("it is %s: %w", disk.DescribeMode(info.Mode()), report.ErrNotShareable)
+	}
+
+	if info.IsDir() {
+		s.Kind = names.KindDir
+		s.Files = 0
+	}
+	s.Private = disk.IsPrivateFile(info)
+	s.Executable = disk.IsExecutableFile(info)
+
+	if err := names.CheckMirrors(s.Kind, a.options.Mirrors); err != nil {
+		return s, nil, err
+	}
+	return s, info, a.refuseDataDir(plain)
+}
+
+func (a *addJob) loadAndCheckPreviousShare(info fs.FileInfo) (err error) {
+	if a.run != runCompare { // otherwise republishOrRehash has just read the previous share
+		a.previous, _, err = a.adder.Catalog.ByOwner(a.owner, a.path)
+	}
+	if !a.movedID.IsZero() && a.previous.Key != 0 {
+		return catalog.ErrReplaced
+	}
+	if err != nil || a.updatedKey == 0 {
+		return err
+	}
+
+	optionsMayBeOutdated := a.seq != 0 && a.previous.Seq != a.seq
+	if a.previous.Key != a.updatedKey || optionsMayBeOutdated {
+		return catalog.ErrReplaced
+	}
+	return a.adder.Catalog.CheckAway(a.previous, info)
+}
+
+// hashAndPublish hashes the files that the catalog does not know, and publishes the share.
+func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.FileInfo) (report.Share, error) {
+	old := a.previous
+	var err error
+	switch {
+	case !a.isDir: // a single file needs no key yet, because it is recorded together with its share
+	case a.run == runRevise && a.owner.IsZero() && old.Kind == names.KindDir:
+		a.diff, err = newRecordDiff(a.adder.Catalog, old.Key)
+		defer a.diff.stop()
+	default:
+		a.key, err = a.adder.Catalog.Begin(a.path)
+	}
+	if err != nil {
+		return report.Share{}, err
+	}
+
+	defer a.discardListings()
+	err = a.hashContent(ctx, &s, info)
+	if err == nil {
+		err = cmp.Or(ctx.Err(), a.checkMovedSharePublishable(s)) // the hashing of small files does not check whether ctx has ended
+	}
+
+	updatesDir := a.updatedKey != 0 && a.isDir
+	isSameContent := s.ID == old.ID && s.Attrs == old.Attrs && slices.Equal(s.Unfinished, old.Unfinished)
+	hasNewRecords := a.hashedFiles.Load()+a.movedFiles.Load() != 0
+	if err == nil && updatesDir && isSameContent && !hasNewRecords {
+		// All changed files are unreadable at the moment, so keep the previous share.
+		if err := a.removeNewKey(); err != nil {
+			return report.Share{}, err
+		}
+		return a.keepPreviousShare(s)
+	}
+
+	if a.editedUnlisted && s.ID != old.ID {
+		s.Scope.Unlisted = true
+		s.Mirrors = nil // remove the mirrors, because they have the previous content
+	}
+	if err == nil && a.diff != nil {
+		s, err = a.publishDiff(s)
+	} else if err == nil {
+		err = a.publishUnderNewKey(s)
+	}
+	if err != nil {
+		a.discardListings()
+		return report.Share{}, errors.Join(err, a.removeNewKey(), a.adder.Publisher.DropListing(s))
+	}
+
+	if a.backup != nil {
+		a.backup.KeepCopies()
+		a.adder.removeCopiesOf(old)
+	}
+	if a.hasTakenOut {
+		if err := a.adder.Catalog.RevokeVersions(old); err != nil {
+			a.warnf("", "other devices may still seed the files that are left out now: %v", err)
+		}
+	}
+	if old.Key != 0 && old.Name != "" && old.Name != s.Name {
+		a.warnf("add.renamed", "its previous name %s is no longer shared", names.Escape(string(old.Name)))
+	}
+	a.progress.Flush()
+	return s, nil
+}
+
+func (a *addJob) publishUnderNewKey(s report.Share) error {
+	if a.isDir {
+		if err := a.storeMoreInherited(a.key); err != nil {
+			return err
+		}
+	}
+
+	r := a.describeRecord(s, a.key)
+	r.Instead = a.updatedKey
+	r.InsteadSeq = a.seq
+	return a.adder.Publisher.Publish(a.previous, r, a.batch...)
+}
+
+func (a *addJob) describeRecord(s report.Share, key catalog.Key) catalog.Record {
+	return catalog.Record{Share: s, Watch: a.watch, How: a.optionsToRecord(s), Patched: a.patched, Key: key}
+}
+
+// removeNewKey removes what the job has recorded for a share that it does not publish.
+func (a *addJob) removeNewKey() error {
+	if a.key == 0 {
+		return nil
+	}
+	return a.adder.Remove(a.key)
+}
+
+// hashContent hashes the file or directory at a.path, and sets the content ID and the size of s.
+func (a *addJob) hashContent(ctx context.Context, s *report.Share, info fs.FileInfo) (err error) {
+	if s.Kind == names.KindDir {
+		a.problems.First = slices.Clone(a.leftOut.First)
+		a.problems.Count = a.leftOut.Count
+		err = a.hashDir(ctx, s)
+		s.Problems = a.problems.First
+		s.ProblemCount = a.problems.Count
+	} else {
+		a.progress.Expect(info.Size())
+		hashFile := a.hashSingleFile
+		if a.backup != nil {
+			hashFile = a.hashFileForPin
+		}
+		err = hashFile(ctx, s, info)
+	}
+	s.Unfinished = a.listUnfinished()
+	return cmp.Or(a.refused, err)
+}
+
+// keepPreviousShare ends a scan that has found no changed file, and returns the previous share. If the scan has found other
+// problems, disks or ignore files than before, keepPreviousShare saves them in the share's record.
+func (a *addJob) keepPreviousShare(s report.Share) (report.Share, error) {
+	a.unchanged = true
+	a.progress.Flush()
+
+	old := a.previous
+	if err := a.storeMoreInherited(old.Key); err != nil {
+		return report.Share{}, err
+	}
+
+	a.problemsChanged = !slices.Equal(old.Problems, s.Problems) || old.ProblemCount != s.ProblemCount
+	watched := a.watch != nil && old.Watch != nil // false if this is the refresh of a share that is not watched
+	isRecordCurrent := !a.problemsChanged && !a.isFirstRefreshAfterUpgrade() && a.hasRecordedWalk(old.HowAdded())
+	if isRecordCurrent && (!watched || hasSameSurroundings(old.Watch, a.watch)) {
+		return old.Share, nil
+	}
+
+	var now report.Share // returned instead of old.Share, because the scope may have changed during the scan
+	err := a.adder.Catalog.Amend(old.Key, func(r *catalog.Record) {
+		if r.ID != old.ID || r.Attrs != old.Attrs {
+			return
+		}
+		r.Problems = s.Problems
+		r.ProblemCount = s.ProblemCount
+		if how := r.HowAdded(); how != nil {
+			how.ByPlace = true
+			a.recordWalk(how)
+		}
+		if watched && r.Watch != nil {
+			r.Watch.Disk = a.watch.Disk
+			r.Watch.Mounts = a.watch.Mounts
+			r.Watch.MountIDs = a.watch.MountIDs
+			r.Watch.Ignores = a.watch.Ignores
+		}
+		now = r.Share
+	})
+	if err != nil || now.ID.IsZero() {
+		return report.Share{}, cmp.Or(err, catalog.ErrReplaced)
+	}
+
+	a.adder.Publisher.NotifyChange()
+	return now, nil
+}
+
+// hasSameSurroundings reports whether two scans have found the same disks and ignore files.
+func hasSameSurroundings(a, b *catalog.WatchRecord) bool {
+	hasSameDisks := a.Disk == b.Disk && slices.Equal(a.Mounts, b.Mounts) && maps.Equal(a.MountIDs, b.MountIDs)
+	return hasSameDisks && maps.Equal(a.Ignores, b.Ignores)
+}

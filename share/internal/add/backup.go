@@ -1,0 +1,185 @@
+package add
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"maps"
+	"slices"
+
+	"github.com/p2pshare/p2pshare/share/internal/add/backup"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/store/listing"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+)
+
+// This file gives the record of a pin what stands in for the files that can't be read now; see package backup. The record has the
+// private copies. It does not have the files that are carried over, because the members have those.
+
+// pinning is the part of a job that is set only for the record of a pin.
+type pinning struct {
+	backup  *backup.Reading
+	patched *catalog.Patched // nil: the record has exactly the user's files
+}
+
+// settleBackup returns nil if the version needs no patch.
+func (a *addJob) settleBackup(ctx context.Context) (*backup.Patch, error) {
+	if a.backup == nil {
+		return nil, nil
+	}
+
+	busy := slices.Clone(a.forPin.Busy)
+	p, err := a.backup.Settle(ctx)
+	if err != nil || p.IsEmpty() {
+		return nil, err
+	}
+
+	for _, problem := range p.Problems {
+		a.reportProblem(problem)
+	}
+	for _, part := range p.Parts {
+		if part.Copy == "" {
+			continue
+		}
+		if err := a.recordPrivateCopy(ctx, part); err != nil {
+			return nil, err
+		}
+	}
+
+	a.patched = &catalog.Patched{Copies: a.backup.Copies(), HasGaps: len(p.Gaps) > 0, Busy: busy}
+	if !a.isDir {
+		a.patched.Original = p.Original.String()
+	}
+	return p, nil
+}
+
+// recordPrivateCopy also sets the ID of part.
+func (a *addJob) recordPrivateCopy(ctx context.Context, part *backup.Part) error {
+	f, info, err := disk.OpenSharedPath(part.Copy)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+
+	id, outboard, err := disk.Hash(ctx, f, part.Size, true, func(int) {})
+	if err != nil {
+		return err
+	}
+	part.ID = id
+	return a.addToBatch(catalog.HashedFile{Path: part.Copy, Record: catalog.FileRecord{ID: id, Identity: disk.IdentityOf(info)}, Outboard: outboard})
+}
+
+// patchListing returns the listing and the attributes of a directory with its patch, if it needs one.
+func (a *addJob) patchListing(ctx context.Context, s *report.Share, list, attrs *listing.File) (_, _ *listing.File, _ error) {
+	p, err := a.settleBackup(ctx)
+	if p == nil {
+		return list, attrs, err
+	}
+	if err := errors.Join(list.Flush(), attrs.Flush()); err != nil {
+		return nil, nil, err
+	}
+	maps.Copy(a.links, p.Links)
+
+	for _, part := range p.Parts {
+		if part.Kind == names.KindFile {
+			s.Size += part.Size
+			s.Files++
+		}
+	}
+	list, listErr := a.mergeEntries(list, p)
+	attrs, attrsErr := a.mergeAttrs(attrs, p)
+	return list, attrs, errors.Join(listErr, attrsErr)
+}
+
+func (a *addJob) mergeEntries(walked *listing.File, p *backup.Patch) (*listing.File, error) {
+	entries, err := walked.LoadEntries()
+	if err != nil {
+		return nil, err
+	}
+	merged, err := a.createListing()
+	if err != nil {
+		return nil, err
+	}
+
+	for _, e := range p.MergeEntries(entries) {
+		if err := merged.Write(e); err != nil {
+			return nil, err
+		}
+	}
+	return merged, nil
+}
+
+func (a *addJob) mergeAttrs(walked *listing.File, p *backup.Patch) (*listing.File, error) {
+	var lines []disk.Attrs
+	for line, err := range walked.Attrs() {
+		if err != nil {
+			return nil, err
+		}
+		lines = append(lines, line)
+	}
+	merged, err := a.createListing()
+	if err != nil {
+		return nil, err
+	}
+
+	for _, line := range p.MergeAttrs(lines) {
+		if err := merged.WriteAttrs(line); err != nil {
+			return nil, err
+		}
+	}
+	return merged, nil
+}
+
+// hashFileForPin is hashSingleFile for a pin.
+func (a *addJob) hashFileForPin(ctx context.Context, s *report.Share, info fs.FileInfo) error {
+	e, isAdmitted := a.backup.AdmitFile(ctx, info)
+	if isAdmitted {
+		err := a.hashSingleFile(ctx, s, e.Info)
+		if err == nil || !a.isWorthSettingAside(ctx, err) {
+			return err
+		}
+		a.backup.SetAside(e, err)
+	}
+	if a.run == runCompare {
+		return catalog.ErrChanged
+	}
+
+	p, err := a.settleBackup(ctx)
+	if err != nil {
+		return err
+	}
+	s.ID = p.Parts[""].ID
+	s.Size = p.Parts[""].Size
+	s.Problems = a.problems.First
+	s.ProblemCount = a.problems.Count
+	return nil
+}
+
+// isWorthSettingAside reports whether a file of a pin could not be read for a reason that may pass.
+func (a *addJob) isWorthSettingAside(ctx context.Context, err error) bool {
+	_, isRestricted := errors.AsType[*restrictedError](err)
+	isOfJob := ctx.Err() != nil || errors.Is(err, catalog.ErrChanged)
+	isLasting := isRestricted || errors.Is(err, fs.ErrNotExist) || errors.Is(err, report.ErrNotShareable)
+	return a.backup != nil && !isOfJob && !isLasting
+}
+
+func (ad *Adder) removeCopiesOf(r catalog.Record) {
+	if r.Patched != nil {
+		ad.Backups.RemoveCopies(r.Patched.Copies)
+	}
+}
+
+// SweepCopies removes the private copies that no record needs. It must be called before the first job.
+func (ad *Adder) SweepCopies() {
+	ad.Backups.SweepCopies(func() (needed []string, _ error) {
+		all, err := ad.Catalog.AllOwned()
+		for _, r := range all {
+			if r.Patched != nil {
+				needed = append(needed, r.Patched.Copies)
+			}
+		}
+		return needed, err
+	})
+}

@@ -1,0 +1,454 @@
+package add
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"time"
+
+	"github.com/p2pshare/p2pshare/node/kit/chans"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/store/listing"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+	"golang.org/x/sync/errgroup"
+)
+
+// treeJob is a directory entry that the walk has found. A hasher sends its result, and then the entry is
+// added to the listing. The listing gets the entries in the order of the walk.
+type treeJob struct {
+	entry  disk.WalkEntry
+	result chan treeResult // capacity 1
+	// earlier has other local paths of the same file. If there are any, the job does not go to a hasher.
+	earlier     []string
+	needsHasher bool
+}
+
+type treeResult struct {
+	file catalog.HashedFile
+	err  error
+
+	kept  *names.Entry // entry of the previous version, if the new listing keeps it because the file can't be read now; otherwise nil
+	attrs disk.Attrs
+}
+
+// parallelFrom is the size from which a file is hashed by all processors together.
+const parallelFrom = 16 << 20
+
+// hashDir walks, hashes and lists the directory at a.path concurrently.
+func (a *addJob) hashDir(ctx context.Context, s *report.Share) error {
+	root, err := os.OpenRoot(a.path)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+
+	if a.run == runCompare {
+		return a.compareDir(ctx, s, root)
+	}
+
+	list, err := a.createListing()
+	if err != nil {
+		return err
+	}
+	attrs, err := a.createListing()
+	if err != nil {
+		return err
+	}
+
+	if err := a.hashTreeIntoListing(ctx, s, root, list, attrs); err != nil {
+		return err
+	}
+
+	list, attrs, err = a.patchListing(ctx, s, list, attrs)
+	if err != nil {
+		return err
+	}
+
+	if len(a.links) > 0 {
+		plain := attrs
+		attrs, err = a.createListing()
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(writeLinks(s, list, plain, attrs, a.links), attrs.Flush()); err != nil {
+			return err
+		}
+		a.warnOfUnlistedLinks(attrs.Links())
+	}
+
+	s.ID, err = a.storeListing(ctx, list)
+	if err == nil && attrs.Size() > 0 {
+		s.Attrs, err = a.storeListing(ctx, attrs)
+	}
+	return err
+}
+
+// createListing returns an empty file for a listing or attributes, which lasts until discardListings is called.
+func (a *addJob) createListing() (*listing.File, error) {
+	f, err := a.adder.Listings.Create()
+	if err == nil {
+		a.listings = append(a.listings, f)
+	}
+	return f, err
+}
+
+func (a *addJob) discardListings() {
+	for _, f := range a.listings {
+		f.Discard()
+	}
+	a.listings = nil
+}
+
+// hashTreeIntoListing walks the directory root, hashes and records its files, and writes its listing and its attributes.
+func (a *addJob) hashTreeIntoListing(ctx context.Context, s *report.Share, root *os.Root, list, attrs *listing.File) error {
+	if info, err := disk.StatIn(root, "."); err == nil {
+		attrs.BeginAttrs(disk.DirAttrs(disk.AttrsRoot, info.Mode()))
+	}
+	a.links = map[string]string{}
+	a.repeated = linkedFiles{}
+	a.ignores = disk.NewIgnoreFiles()
+	if a.limits != nil {
+		maps.Copy(a.ignores.Sizes, a.previous.Watch.Ignores) // the walk does not reach all of them
+	} else {
+		a.window = &recordWindow{catalog: a.adder.Catalog, key: a.previous.Key}
+	}
+
+	g, working := errgroup.WithContext(ctx) // the new context ends when g.Wait returns, so use ctx after that
+	queue := newTreeQueue()
+	g.Go(func() error {
+		defer queue.close()
+		if err := a.walkAndQueueEntries(working, root, queue); err != nil {
+			return err
+		}
+		return queue.flush(working)
+	})
+	for range runtime.GOMAXPROCS(0) {
+		g.Go(func() error {
+			a.hashQueuedEntries(working, root, queue.toHash)
+			return nil
+		})
+	}
+	g.Go(func() error {
+		files := treeOpener{root: root}
+		defer files.close()
+		for j := range queue.ordered {
+			if len(j.earlier) > 0 {
+				f, err := a.hashRepeatedFile(working, &files, j)
+				j.result <- treeResult{file: f, err: err}
+			}
+			if err := a.writeListingEntry(working, s, list, attrs, j); err != nil {
+				return err
+			}
+		}
+		return working.Err()
+	})
+
+	if err := errors.Join(g.Wait(), attrs.EndAttrs()); err != nil {
+		return err
+	}
+	if err := a.checkIgnoresUnchanged(ctx, root); err != nil {
+		return err
+	}
+
+	if a.watch != nil {
+		a.recordWalk(&a.watch.HowAdded)
+	}
+	a.warnOfFindings()
+	return nil
+}
+
+// hashQueuedEntries hashes files until jobs is closed. The error of a file is a part of its result.
+func (a *addJob) hashQueuedEntries(ctx context.Context, root *os.Root, jobs <-chan treeJob) {
+	files := treeOpener{root: root}
+	defer files.close()
+	for j := range jobs {
+		f, err := a.hashEntry(ctx, &files, j.entry)
+		j.result <- treeResult{file: f, err: err}
+	}
+}
+
+// storeListing stores a listing, or attributes, and records it with the next batch.
+func (a *addJob) storeListing(ctx context.Context, f *listing.File) (content.ID, error) {
+	if h, ok := a.findStoredListing(ctx, f); ok {
+		return h.Record.ID, a.addToBatch(h)
+	}
+
+	h, err := f.Keep(ctx)
+	if err != nil {
+		return content.ID{}, err
+	}
+	return h.Record.ID, a.addToBatch(h)
+}
+
+// hashEntry returns the record of one file of the directory. If the catalog has a record of the unchanged
+// file, hashEntry does not open the file.
+func (a *addJob) hashEntry(ctx context.Context, files *treeOpener, e disk.WalkEntry) (catalog.HashedFile, error) {
+	path := filepath.Join(a.path, filepath.FromSlash(e.Local))
+	now := disk.IdentityOf(e.Info)
+
+	h, known, err := a.findAndVerifyRecord(ctx, path, now)
+	if !known && err == nil {
+		h, known, err = a.keepVersionUnlessFinishing(path)
+	}
+	if !known && err == nil {
+		h, known = a.keepVersionBeforeGrowth(ctx, path, now)
+	}
+	if known && err == nil {
+		err = a.checkUnchangedFile(path, now, &h)
+	} else if err == nil {
+		err = a.checkRestriction(path, now, nil)
+	}
+	if known || err != nil {
+		a.progress.Add(now.Size)
+		return h, err
+	}
+
+	open := func(flag int) (*os.File, error) { return files.open(e, flag) }
+	h, found, err := a.findMovedFile(ctx, path, e.Info, open)
+	if found || err != nil {
+		a.progress.Add(now.Size)
+	} else {
+		parallel := e.Info.Size() >= parallelFrom
+		h, err = a.hashWithRetries(ctx, path, parallel, open)
+	}
+	if err != nil {
+		return h, err
+	}
+
+	if err := a.checkRestriction(path, now, &h); err != nil {
+		if found {
+			a.movedFiles.Add(-1)
+		} else {
+			a.hashedFiles.Add(-1)
+		}
+		return catalog.HashedFile{}, err
+	}
+	a.recordEditIfTimeStayed(h, e.Info)
+	return h, nil
+}
+
+// treeOpener keeps the directory of the last file open, because the next file is usually in the same one.
+type treeOpener struct {
+	root *os.Root
+	in   *os.Root // the open directory, or nil
+	dir  string   // path of that directory
+}
+
+func (t *treeOpener) open(e disk.WalkEntry, flag int) (*os.File, error) {
+	dir, name := filepath.Split(filepath.FromSlash(e.Local))
+	if e.Link || dir == "" {
+		return t.root.OpenFile(dir+name, flag, 0) // a link may lead to another directory below root, so don't use t.in
+	}
+
+	if t.in == nil || t.dir != dir {
+		t.close()
+		in, err := t.root.OpenRoot(dir)
+		if err != nil {
+			return nil, err
+		}
+		t.in = in
+		t.dir = dir
+	}
+	return t.in.OpenFile(name, flag, 0)
+}
+
+func (t *treeOpener) close() {
+	if t.in != nil {
+		t.in.Close()
+		t.in = nil
+	}
+}
+
+// walkAndQueueEntries walks the directory root, and passes each entry that is shared to queueEntry.
+func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, queue *treeQueue) error {
+	defer func() {
+		if a.previousListing != nil {
+			a.previousListing.close()
+		}
+	}()
+
+	w, err := a.newWalker(root)
+	if err != nil {
+		return err
+	}
+	w.Problem = a.reportProblem
+	w.Ignores = a.ignores
+	w.Links = a.links
+	w.Visit = func(e disk.WalkEntry) error { return a.queueEntry(ctx, e, queue) }
+	if a.updatedKey != 0 && a.owner.IsZero() { // a comparison must walk as Record has, which keeps nothing
+		w.Keep = func(l disk.UnreadableEntry) (bool, error) { return a.keepPreviousEntries(ctx, queue, l) }
+	}
+	if a.limits != nil {
+		w.Only = func(dir string) []string { return a.limits.names[dir] }
+	}
+	if a.enter != nil {
+		w.Enter = func(local string) { a.enter(filepath.Join(a.path, filepath.FromSlash(local))) }
+	}
+	w.Meant = a.checkSubdirectory
+	if a.run != runCompare && a.previous.Own && a.owner.IsZero() {
+		w.Omitted = func(local string) {
+			a.hasTakenOut = a.hasTakenOut || a.adder.hasPath(a.previous.Key, filepath.Join(a.path, filepath.FromSlash(local)))
+		}
+	}
+
+	wasWatched := a.updatedKey != 0 && a.previous.Watch != nil
+	if wasWatched {
+		w.Mounted = a.previous.Watch.Mounts
+	}
+	if a.watch != nil {
+		a.watch.MountIDs = map[string]string{}
+		if wasWatched {
+			maps.Copy(a.watch.MountIDs, a.previous.Watch.MountIDs)
+		}
+		w.Disk = a.checkAndRecordMount
+	}
+
+	if a.backup != nil {
+		if err := a.backup.Attach(ctx, w); err != nil {
+			return err
+		}
+	}
+
+	err = w.Walk(ctx)
+	a.linked = w.HasLinkedDirs()
+	if err == nil && w.HiddenCount > 0 {
+		a.warnOfHidden(w.HiddenCount)
+	}
+	if a.watch != nil {
+		slices.Sort(w.Mounts)
+		a.watch.Mounts = w.Mounts
+		a.diskMissing = w.Away
+	}
+	return err
+}
+
+// queueEntry passes a file to the hashers, and any entry to the listing.
+func (a *addJob) queueEntry(ctx context.Context, e disk.WalkEntry, queue *treeQueue) error {
+	j := treeJob{entry: e, result: make(chan treeResult, 1)}
+	if !e.Dir && a.run != runCompare {
+		j.earlier = a.repeated.listEarlierPaths(e)
+	}
+
+	if e.Dir {
+		j.result <- treeResult{}
+	} else if len(j.earlier) == 0 {
+		a.progress.Expect(e.Info.Size())
+		j.needsHasher = true
+	}
+	return queue.add(ctx, j)
+}
+
+// writeListingEntry waits for the hash of one entry and writes it to the listing. If a file can't be read, or keeps
+// changing, the listing keeps the previous version of the file or leaves it out. The other files are shared.
+func (a *addJob) writeListingEntry(ctx context.Context, s *report.Share, list, attrs *listing.File, j treeJob) error {
+	var r treeResult
+	select {
+	case r = <-j.result:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if r.kept != nil {
+		return a.writeAndRecordFile(s, list, attrs, *r.kept, r.file, r.attrs)
+	}
+
+	if r.err != nil {
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if errors.Is(r.err, catalog.ErrChanged) {
+			return r.err
+		}
+
+		path := filepath.Join(a.path, filepath.FromSlash(j.entry.Local))
+		a.unfinished.remove(path)
+		if disk.IsGone(path) {
+			return nil
+		}
+
+		if a.isWorthSettingAside(ctx, r.err) {
+			a.backup.SetAside(j.entry, r.err)
+			return nil
+		}
+
+		p := report.ProblemOf(j.entry.Local, r.err)
+		r.file, p.Kept = a.previousRecordAfterError(j, r.err)
+		a.reportProblem(p)
+		if !p.Kept {
+			return nil
+		}
+	}
+
+	e := names.Entry{Path: j.entry.Path, Kind: names.KindDir}
+	if j.entry.Dir {
+		if err := attrs.WriteAttrs(disk.DirAttrs(e.Path, j.entry.Info.Mode())); err != nil || j.entry.Passing {
+			return err
+		}
+		return list.Write(e)
+	}
+
+	e.Kind = names.KindFile
+	e.ID = r.file.Record.ID
+	e.Size = r.file.Record.Identity.Size
+	e.Executable = j.entry.Info.Mode()&0o100 != 0
+	fileAttrs := disk.AttrsOf(e.Path, j.entry.Info, r.file.Record.Identity)
+	return a.writeAndRecordFile(s, list, attrs, e, r.file, fileAttrs)
+}
+
+// writeAndRecordFile writes the entry e to the listing. It also records the file h that belongs to e, unless h is
+// empty.
+func (a *addJob) writeAndRecordFile(s *report.Share, list, attrs *listing.File, e names.Entry, h catalog.HashedFile, more disk.Attrs) error {
+	if e.Kind == names.KindFile {
+		s.Size += e.Size
+		s.Files++
+		a.progress.File(string(e.Path))
+
+		if h.Path != "" {
+			if err := a.addToBatch(h); err != nil {
+				return err
+			}
+		}
+		if more.Path != "" {
+			if err := attrs.WriteAttrs(more); err != nil {
+				return err
+			}
+		}
+	}
+	return list.Write(e)
+}
+
+// Editors truncate a file before they write it, or replace it. An ignore file that is read at that moment
+// would exclude nothing. Therefore a job publishes nothing if an ignore file has changed since it was read.
+// If an ignore file is now shorter than in the last version of a watched share, a scan waits a moment, and
+// checks the file again.
+
+const (
+	// ignoreLess is how long a scan waits before it applies an ignore file that has become shorter or was
+	// deleted.
+	ignoreLess = 2 * time.Second
+	// ignoreTries is the maximum number of attempts to read a directory whose ignore files keep changing.
+	ignoreTries = 5
+)
+
+// checkIgnoresUnchanged returns disk.ErrIgnoreChanged if an ignore file has changed since it was read.
+func (a *addJob) checkIgnoresUnchanged(ctx context.Context, root *os.Root) error {
+	if a.watch != nil {
+		a.watch.Ignores = maps.Clone(a.ignores.Sizes)
+	}
+	if err := a.ignores.CheckUnchanged(ctx, root); err != nil {
+		return err
+	}
+
+	wasWatched := a.updatedKey != 0 && a.previous.Watch != nil
+	if !wasWatched || !a.ignores.Shrunk(a.previous.Watch.Ignores) {
+		return nil
+	}
+	chans.Await(ctx, time.After(ignoreLess))
+	return a.ignores.CheckUnchanged(ctx, root)
+}
