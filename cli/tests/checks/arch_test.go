@@ -184,13 +184,19 @@ func TestPurePackagesHaveNoSideEffects(t *testing.T) {
 	}
 }
 
+// opensItself lists the exceptions of TestFilesAreOpenedByOsfile.
+var opensItself = []string{
+	"cli/release",
+	"share/internal/system/disk/identity_windows.go", // it opens files without access to their data, which is in nobody's way
+}
+
 // TestFilesAreOpenedByOsfile checks that no package opens or renames files by package os, or by os.Root.Rename. On
 // Windows, these functions fail when another program or another part of this one has the file open.
 func TestFilesAreOpenedByOsfile(t *testing.T) {
 	otherSystem := regexp.MustCompile(`_(linux|unix|bsd|darwin)\.go$`)
 	for _, s := range parseModule(t) {
-		if s.test || s.pkg == osfile || slices.Contains(testHelpers, s.pkg) || s.pkg == "cli/release" || otherSystem.MatchString(s.path) ||
-			strings.HasSuffix(s.path, "disk/identity_windows.go") { // it opens files without access to their data, which is in nobody's way
+		if s.test || s.pkg == osfile || slices.Contains(testHelpers, s.pkg) || otherSystem.MatchString(s.path) ||
+			slices.ContainsFunc(opensItself, func(p string) bool { return within(s.path, p) }) {
 			continue
 		}
 		ast.Inspect(s.file, func(n ast.Node) bool {
