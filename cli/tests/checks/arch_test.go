@@ -47,7 +47,7 @@ var exclusiveImports = []struct{ imported, only string }{
 }
 
 // pure lists packages that only compute: they use no goroutines, clocks, files, sockets, locks or loggers.
-var pure = []string{"share/content", "node/kit/limit", "share/internal/system/bitfield", "share/internal/send/cpace", "share/internal/transfer/picker", "coord/internal/state/pinset"}
+var pure = []string{"share/content", "node/kit/enum", "node/kit/limit", "share/internal/system/bitfield", "share/internal/send/cpace", "share/internal/transfer/picker", "coord/internal/state/pinset"}
 
 // impure lists packages that a pure package must not import, and impureCalls functions that it must not call.
 // For example, it may use the types of package time, but not the clock.
@@ -164,7 +164,8 @@ func TestPurePackagesHaveNoSideEffects(t *testing.T) {
 		}
 		for _, imported := range s.imports() {
 			for _, denied := range impure {
-				if within(imported, denied) && imported != "math/rand/v2" {
+				isPure := imported == "math/rand/v2" || slices.Contains(pure, strings.TrimPrefix(imported, module+"/"))
+				if within(imported, denied) && !isPure {
 					t.Errorf("%s imports %s: a pure package does not act", s.path, imported)
 				}
 			}
