@@ -24,15 +24,11 @@ func (d *Download) describeOrigin(c resolve.Candidate, part names.Path) copies.O
 
 // chooseRules returns what the command allows. usual applies to a plain get.
 func (d *Download) chooseRules(usual copies.Consent) copies.Rules {
-	rules := copies.Rules{Consent: usual, KeepsOld: d.keepsReplaced}
-	switch {
-	case d.options.Force:
-		rules.Consent = copies.MayForce
-	case d.isDirect:
-		rules.Consent = copies.MayAdd
-	}
-	return rules
+	return copies.Rules{Consent: copies.ChooseConsent(usual, d.options.Force, d.isDirect), KeepsOld: d.keepsReplaced}
 }
+
+// consent is for the questions that are the same for a file and a directory.
+func (d *Download) consent() copies.Consent { return d.chooseRules(copies.MayUpdate).Consent }
 
 // describeCopy returns the record that follows an earlier one, which may be zero.
 func describeCopy(earlier copies.Record, origin copies.Origin, path string, versions copies.Versions) copies.Record {

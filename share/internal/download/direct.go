@@ -110,7 +110,7 @@ func (o directKind) SaveDir(ctx context.Context, c resolve.Candidate, list *list
 		return err
 	}
 	defer at.close()
-	if !o.options.Force && at.isTaken() && o.Catalog.CompareWithSaved(at.path, o.describeOrigin(c, "")) != catalog.SameCopy {
+	if !o.consent().TakesTarget() && at.isTaken() && o.Catalog.CompareWithSaved(at.path, o.describeOrigin(c, "")) != catalog.SameCopy {
 		return o.offerOtherName(fmt.Errorf("%s: %w", names.Escape(at.typed), report.ErrExists), at.typed, nil)
 	}
 	if o.item.AdmitEntries != nil {

@@ -71,7 +71,7 @@ func (f *folder) saveTree(ctx context.Context, got *Got) error {
 func (f *folder) setAsideSingleFile(ctx context.Context, got *Got) error {
 	saved, isRecorded := f.Catalog.SavedFile(f.at.path)
 	info, err := f.at.parent.Lstat(f.at.base)
-	if !f.options.Force || !isRecorded || err != nil || !info.Mode().IsRegular() {
+	if !f.consent().TakesTarget() || !isRecorded || err != nil || !info.Mode().IsRegular() {
 		return nil
 	}
 	if err := f.checkOwnShares(f.at.path, f.origin.ID, change{own: []string{"."}}); err != nil {
@@ -177,7 +177,7 @@ func (f *folder) prepareUpdate() (*saving.Update, copies.FolderFacts, error) {
 	}
 
 	facts.Kinship = copies.JudgeKinship(saved, offered)
-	f.keepsAll = facts.Kinship.KeepsOutdated(f.options.Force)
+	f.keepsAll = facts.Kinship.KeepsOutdated(rules.Consent)
 	rules.KeepsOld = rules.KeepsOld || f.keepsAll
 	return saving.NewUpdate(rules, saved, offered), facts, nil
 }
@@ -295,7 +295,7 @@ func (f *folder) recordEnd() error {
 		return err
 	}
 
-	keepsAll := copies.JudgeKinship(f.record.Versions, offered).KeepsOutdated(false)
+	keepsAll := copies.JudgeKinship(f.record.Versions, offered).KeepsOutdated(copies.MayUpdate)
 	f.putRecord(f.record.Versions.After(copies.Download{Offered: offered, IsNew: true, KeepsAll: keepsAll}))
 	return nil
 }

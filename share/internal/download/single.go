@@ -89,7 +89,7 @@ func (s *single) compareAndSave(ctx context.Context, offered copies.Version) err
 	if !s.record.IsSame(s.origin) {
 		saved = saved.WithoutAttrs()
 	}
-	if s.options.Force {
+	if s.consent().Rereads() {
 		s.Catalog.ForgetVerifiedFile(s.at.path) // after an error, only a failed repair leaves the record
 	}
 
@@ -132,7 +132,7 @@ func (s *single) loadRecord() {
 func (s *single) findVerifiedContent(now disk.Identity) content.ID {
 	id := s.Catalog.FindVerifiedContent(s.at.path, now)
 	needsOutboard := id == s.file.ID && s.WillReshare() && !s.Catalog.CanRecordUnread(id, now.Size)
-	if s.options.Force || needsOutboard {
+	if s.consent().Rereads() || needsOutboard {
 		return content.ID{}
 	}
 	return id
@@ -145,7 +145,7 @@ func (s *single) saveUnlessShared(ctx context.Context, decided copies.Decision) 
 	if shared != nil {
 		f.Update.Disown()
 	}
-	f.Replace = (s.options.Force || decided.Removes()) && shared == nil
+	f.Replace = (s.consent().TakesTarget() || decided.Removes()) && shared == nil
 	s.reportFileTarget(at, f.Replace)
 
 	rememberScope := sync.OnceValue(func() error { return s.RememberScope(at.path, f.ID, nil) })

@@ -24,7 +24,7 @@ const scanFresh = 2 * time.Second
 
 // scanDuringSearch begins the update of the directory that the typed name probably means.
 func (d *Download) scanDuringSearch(ctx context.Context) {
-	if d.what.Name != "" && !d.options.Force {
+	if d.what.Name != "" && !d.consent().Rereads() {
 		d.beginUpdate(ctx, resolve.Candidate{Name: d.what.Name})
 		d.renamedNote = ""
 	}
@@ -70,7 +70,7 @@ func (d *Download) openEarlier(ctx context.Context, path string) (err error) {
 	}
 	d.endUpdate()
 	d.notedAt = time.Now()
-	d.noted, err = saving.OpenEarlier(ctx, d.Catalog, path, d.options.Force)
+	d.noted, err = saving.OpenEarlier(ctx, d.Catalog, path, d.consent().Rereads())
 	return err
 }
 

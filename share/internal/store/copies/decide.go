@@ -26,16 +26,6 @@ type Entry struct {
 	HasOtherNames bool // only on the disk: a file with hard links
 }
 
-// Consent is how much the user's command allows. Each value includes the earlier ones.
-type Consent int
-
-const (
-	MayAdd         Consent = iota // an offer: nothing that exists changes
-	MayFollowAttrs                // a single file: a name like scan.pdf may now mean another document
-	MayUpdate                     // a folder
-	MayForce
-)
-
 // Rules are the same for all paths of a download.
 type Rules struct {
 	Consent Consent

@@ -41,8 +41,8 @@ func JudgeKinship(saved, offered Versions) Kinship {
 
 // KeepsOutdated reports whether untouched old versions are set aside before they are replaced. In a doubtful case force keeps none,
 // because a nightly download of a single large file in a directory would fill the disk.
-func (k Kinship) KeepsOutdated(force bool) bool {
-	return k > KinDoubtful || (k == KinDoubtful && !force)
+func (k Kinship) KeepsOutdated(c Consent) bool {
+	return k > KinDoubtful || (k == KinDoubtful && c < MayForce)
 }
 
 func (v Version) isLatestFile() bool { return v.Age == 0 && !v.Key.IsDir() }
@@ -104,7 +104,7 @@ const (
 
 func JudgeFolder(f FolderFacts) FolderVerdict {
 	switch {
-	case f.Consent == MayForce || f.Partial:
+	case f.Consent.TakesTarget() || f.Partial:
 		return FolderAccepted
 	case !f.Recorded || (f.Consent < MayUpdate && f.Differs):
 		return FolderRefusedForeign
