@@ -222,5 +222,5 @@ func (p *OwnPeer) close() error {
 
 // ReadyEvent returns the ID and the addresses of the peer.
 func (p *OwnPeer) ReadyEvent() *control.Ready {
-	return &control.Ready{PeerID: p.Node.ID(), Addrs: control.FullAddrs(p.Node.AddrInfo()), API: p.Control.URL(), Metrics: p.Control.MetricsURL()}
+	return &control.Ready{PeerID: p.Node.ID(), Addrs: control.FullAddrs(p.Node.AddrInfo()), API: p.Control.Listeners.URL(), Metrics: p.Control.Listeners.MetricsURL()}
 }

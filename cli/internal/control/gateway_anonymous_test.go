@@ -46,7 +46,7 @@ func TestRestrictedContentNeedsTheToken(t *testing.T) {
 		if resp, _, _ := p.get(t, "GET", file+"?format=thumbnail"); resp.StatusCode != 401 || resp.Header.Get("WWW-Authenticate") == "" {
 			t.Errorf("%s: the thumbnail is answered with %d and %v", name, resp.StatusCode, resp.Header)
 		}
-		resp, body, _ := p.get(t, "GET", file, "Authorization", "Bearer "+p.server.token)
+		resp, body, _ := p.get(t, "GET", file, "Authorization", "Bearer "+p.server.Listeners.token)
 		if cached := resp.Header.Get("Cache-Control"); string(body) != name || cached != "no-cache" {
 			t.Errorf("%s: the token gets %q with Cache-Control: %s", name, body, cached)
 		}

@@ -89,8 +89,8 @@ func TestDriveIsReadOnlyAndNeedsTheToken(t *testing.T) {
 			t.Errorf("a client is not told to log in: %v", resp.Header)
 		}
 	}
-	for password, want := range map[string]int{p.server.token: 200, "wrong": 401, "": 401} {
-		r, _ := http.NewRequest("GET", p.server.URL()+"/dav/shares/a.txt", nil)
+	for password, want := range map[string]int{p.server.Listeners.token: 200, "wrong": 401, "": 401} {
+		r, _ := http.NewRequest("GET", p.server.Listeners.URL()+"/dav/shares/a.txt", nil)
 		r.SetBasicAuth("anybody", password)
 		resp, err := http.DefaultClient.Do(r)
 		if err != nil {
@@ -101,8 +101,8 @@ func TestDriveIsReadOnlyAndNeedsTheToken(t *testing.T) {
 			t.Errorf("password %q: %s, want %d", password, resp.Status, want)
 		}
 	}
-	r, _ := http.NewRequest("GET", p.server.URL()+pathStatus, nil)
-	r.SetBasicAuth("anybody", p.server.token)
+	r, _ := http.NewRequest("GET", p.server.Listeners.URL()+pathStatus, nil)
+	r.SetBasicAuth("anybody", p.server.Listeners.token)
 	resp, err := http.DefaultClient.Do(r)
 	if err != nil {
 		t.Fatal(err)
@@ -145,11 +145,11 @@ func TestDriveListsTenThousandNames(t *testing.T) {
 	if err != nil {
 		t.Skip("there is no rclone here to list it, too")
 	}
-	obscured, err := exec.Command(rclone, "obscure", p.server.token).Output()
+	obscured, err := exec.Command(rclone, "obscure", p.server.Listeners.token).Output()
 	if err != nil {
 		t.Fatal(err)
 	}
-	remote := fmt.Sprintf(":webdav,url='%s/dav',user=p2pshare,pass='%s':", p.server.URL(), strings.TrimSpace(string(obscured)))
+	remote := fmt.Sprintf(":webdav,url='%s/dav',user=p2pshare,pass='%s':", p.server.Listeners.URL(), strings.TrimSpace(string(obscured)))
 	out, err := exec.Command(rclone, "ls", remote+"publishers/ann/many").Output()
 	if lines := bytes.Count(out, []byte{'\n'}); err != nil || lines != 10_000 {
 		t.Errorf("rclone ls: %d lines, %v", lines, err)

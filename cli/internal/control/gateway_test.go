@@ -35,7 +35,7 @@ func TestGatewayRefuses(t *testing.T) {
 			t.Errorf("%s %s: the answer drives a terminal: %q", c.method, c.path, body)
 		}
 	}
-	r, err := http.Get(p.server.URL() + "/name/a.txt")
+	r, err := http.Get(p.server.Listeners.URL() + "/name/a.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -78,7 +78,7 @@ func TestSealedFileIsFoundByID(t *testing.T) {
 	nothing := func(api.Event) {}
 	_, pin := o.writePlan(t, o.ann, owner)
 	id := must(pin(false, []peer.ID{o.bob.node.ID()}, nothing))(t).Sealed.ID
-	if answer, body, err := o.bob.get(t, "GET", "/b3/"+id.Hex(), "Authorization", "Bearer "+o.bob.server.token); err != nil || answer.StatusCode != 200 || int64(len(body)) != 4<<20 {
+	if answer, body, err := o.bob.get(t, "GET", "/b3/"+id.Hex(), "Authorization", "Bearer "+o.bob.server.Listeners.token); err != nil || answer.StatusCode != 200 || int64(len(body)) != 4<<20 {
 		t.Errorf("/b3/%s: %v, %v, %d bytes", id.Hex(), answer.Status, err, len(body))
 	}
 	if got := must(o.client[o.bob].Get(t.Context(), jobs.GetRequest{What: id.String(), Dir: t.TempDir()}, nil, nothing))(t); got.Name != "plan.txt" || !got.Kept {

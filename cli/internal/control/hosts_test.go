@@ -94,7 +94,7 @@ func TestOpenMetrics(t *testing.T) {
 		{pathMetrics, "192.0.2.7", []string{"Origin: http://evil.example"}, 421},
 		{pathHealth, "nas", nil, 200},
 		{"/", "nas", nil, 404},
-		{api.PathID, "nas", []string{"Authorization: Bearer " + s.token}, 404},
+		{api.PathID, "nas", []string{"Authorization: Bearer " + s.Listeners.token}, 404},
 		{"/b3/00ff", "nas", nil, 404},
 	} {
 		if got := statusFrom(h, "192.0.2.9:5000", c.path, c.host, c.headers); got != c.want {
@@ -143,12 +143,12 @@ func TestNetworkURLIsForOtherMachines(t *testing.T) {
 		home = "http://" + a.String() + ":4711"
 	}
 	for listens, want := range map[string]string{"127.0.0.1:4711": "", "[::1]:4711": "", "0.0.0.0:4711": home, "[::]:4711": home, "192.0.2.1:4711": "http://192.0.2.1:4711"} {
-		s := &Server{tcp: listeningAt{netip.MustParseAddrPort(listens)}}
-		if got := s.NetworkURL(); got != want {
+		l := &Listeners{tcp: listeningAt{netip.MustParseAddrPort(listens)}}
+		if got := l.NetworkURL(); got != want {
 			t.Errorf("of %s: %q, want %q", listens, got, want)
 		}
 	}
-	if got := new(Server).NetworkURL(); got != "" {
+	if got := new(Listeners).NetworkURL(); got != "" {
 		t.Errorf("without a TCP side: %q", got)
 	}
 }

@@ -48,7 +48,7 @@ func startAgain(t *testing.T, home string) (s *Server, stop func()) {
 // askAs requests a path with the key of a session or a token, and returns the status.
 func askAs(t *testing.T, s *Server, path, key, token string) int {
 	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), "GET", s.URL()+path, nil)
+	r, err := http.NewRequestWithContext(t.Context(), "GET", s.Listeners.URL()+path, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,14 +71,14 @@ func askAs(t *testing.T, s *Server, path, key, token string) int {
 func TestAddressAndSessionsStay(t *testing.T) {
 	home := filepath.Join(t.TempDir(), "home")
 	s, stop := startAgain(t, home)
-	url := s.URL()
-	token := s.token
+	url := s.Listeners.URL()
+	token := s.Listeners.token
 	now := time.Now()
-	cookie, in := s.sessions.LogIn("", now)
-	leftCookie, left := s.sessions.LogIn("", now)
+	cookie, in := s.Listeners.sessions.LogIn("", now)
+	leftCookie, left := s.Listeners.sessions.LogIn("", now)
 	logout := httptest.NewRequest("POST", pathLogout, nil)
-	logout.AddCookie(s.sessionCookie(leftCookie, 0))
-	s.sessions.LogOut(logout, s.cookieName())
+	logout.AddCookie(s.Listeners.sessionCookie(leftCookie, 0))
+	s.Listeners.sessions.LogOut(logout, s.Listeners.cookieName())
 	stop()
 	for _, name := range []string{access.TokenName, access.SessionsName} {
 		if info, err := os.Stat(filepath.Join(home, name)); err != nil || info.Mode().Perm() != 0o600 {
@@ -90,8 +90,8 @@ func TestAddressAndSessionsStay(t *testing.T) {
 	}
 
 	s, stop = startAgain(t, home)
-	if s.URL() != url || s.token != token || s.TakenPort() != 0 {
-		t.Errorf("after a restart it is at %s, port %d taken, want %s and the same token", s.URL(), s.TakenPort(), url)
+	if s.Listeners.URL() != url || s.Listeners.token != token || s.Listeners.TakenPort() != 0 {
+		t.Errorf("after a restart it is at %s, port %d taken, want %s and the same token", s.Listeners.URL(), s.Listeners.TakenPort(), url)
 	}
 	for _, c := range []struct {
 		who, path, key, token string
@@ -115,8 +115,8 @@ func TestAddressAndSessionsStay(t *testing.T) {
 		t.Fatal(err)
 	}
 	s, stop = startAgain(t, home)
-	if s.URL() == url || !strings.HasSuffix(url, ":"+strconv.Itoa(s.TakenPort())) {
-		t.Errorf("with its port taken it is at %s and says %d", s.URL(), s.TakenPort())
+	if s.Listeners.URL() == url || !strings.HasSuffix(url, ":"+strconv.Itoa(s.Listeners.TakenPort())) {
+		t.Errorf("with its port taken it is at %s and says %d", s.Listeners.URL(), s.Listeners.TakenPort())
 	}
 	stop()
 	blocker.Close()
@@ -127,8 +127,8 @@ func TestAddressAndSessionsStay(t *testing.T) {
 	// With a new token, all old sessions end.
 	s, stop = startAgain(t, home)
 	defer stop()
-	if s.URL() != url || s.token == token {
-		t.Errorf("with its port free again it is at %s, want %s and another token", s.URL(), url)
+	if s.Listeners.URL() != url || s.Listeners.token == token {
+		t.Errorf("with its port free again it is at %s, want %s and another token", s.Listeners.URL(), url)
 	}
 	if got := askAs(t, s, api.PathID, in, ""); got != 401 {
 		t.Errorf("a session of before the token was removed gets %d, want 401", got)

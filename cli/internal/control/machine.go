@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"net"
+	"net/netip"
 
 	"github.com/p2pshare/p2pshare/cli/internal/control/access"
 	"github.com/p2pshare/p2pshare/node"
@@ -25,15 +26,16 @@ func dialControl(ctx context.Context, m node.Machine, home string) (net.Conn, er
 }
 
 // listenTCP opens the listeners of the API for browsers and other programs.
-func (s *Server) listenTCP() (err error) {
-	if s.cfg.Machine != nil {
-		s.tcp, err = s.cfg.Machine.Listen("tcp4", "127.0.0.1:0")
+func (l *Listeners) listenTCP(m node.Machine, addr netip.AddrPort) (err error) {
+	if m != nil {
+		l.tcp, err = m.Listen("tcp4", "127.0.0.1:0")
 		return err
 	}
-	s.tcp, s.taken, err = access.ListenTCP(s.cfg.Home, s.cfg.API)
+
+	l.tcp, l.taken, err = access.ListenTCP(l.home, addr)
 	if err != nil {
 		return err
 	}
-	s.tcp6 = access.ListenIPv6Loopback(s.tcp)
+	l.tcp6 = access.ListenIPv6Loopback(l.tcp)
 	return nil
 }

@@ -20,7 +20,7 @@ import (
 // internal one.
 func readSource(t *testing.T) *schemas {
 	t.Helper()
-	s := &schemas{docs: map[string]string{}, words: map[string][]string{}, all: object{}}
+	s := &schemas{docs: map[string]string{}, words: map[string][]string{}, all: object{}, routes: listRoutes(t)}
 	readSourceIn(t, s, false)
 	readSourceIn(t, s, true)
 	return s

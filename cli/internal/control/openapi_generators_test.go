@@ -82,11 +82,11 @@ func each(v any, fn func(object)) {
 // generated clients connect to it.
 func TestOpenAPINamesItsServer(t *testing.T) {
 	home, s := startOffline(t)
-	r, err := http.NewRequestWithContext(t.Context(), "GET", s.URL()+pathOpenAPI, nil)
+	r, err := http.NewRequestWithContext(t.Context(), "GET", s.Listeners.URL()+pathOpenAPI, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.Header.Set("Authorization", "Bearer "+s.token)
+	r.Header.Set("Authorization", "Bearer "+s.Listeners.token)
 	for who, ask := range map[string]func(*http.Request) (*http.Response, error){
 		"over TCP": new(http.Client).Do, "on the socket": connect(t, home).HTTP.Do,
 	} {
@@ -96,8 +96,8 @@ func TestOpenAPINamesItsServer(t *testing.T) {
 		}
 		defer answer.Body.Close()
 		var got struct{ Servers []struct{ URL string } }
-		if err := json.NewDecoder(answer.Body).Decode(&got); err != nil || !slices.Equal(got.Servers, []struct{ URL string }{{s.URL() + api.ObjectPrefix}}) {
-			t.Errorf("%s it names %v, %v, want %s", who, got.Servers, err, s.URL()+api.ObjectPrefix)
+		if err := json.NewDecoder(answer.Body).Decode(&got); err != nil || !slices.Equal(got.Servers, []struct{ URL string }{{s.Listeners.URL() + api.ObjectPrefix}}) {
+			t.Errorf("%s it names %v, %v, want %s", who, got.Servers, err, s.Listeners.URL()+api.ObjectPrefix)
 		}
 	}
 }

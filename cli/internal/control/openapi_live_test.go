@@ -56,7 +56,7 @@ func (l *live) ask(client *http.Client, method, path string, want int, body stri
 	l.t.Helper()
 	base := "http://p2pshare"
 	if client == &l.tcp {
-		base = l.ann.server.URL()
+		base = l.ann.server.Listeners.URL()
 	}
 	var in io.Reader
 	if body != "" {
@@ -402,9 +402,9 @@ func (l *live) browser(t *testing.T) {
 	_, code, _ := strings.Cut(session.URL, "#")
 	l.ask(&l.tcp, "POST", pathLogin, 200, "{}", "Authorization", "Code "+code)
 	for path, body := range map[string]string{doors.PathOpen: `{"link":"p2pshare:x"}`, doors.PathTake: `{"code":"none"}`, doors.PathPresence: `{"page":"1","visible":true}`} {
-		l.ask(&l.tcp, "POST", path, 200, body, "Authorization", "Bearer "+l.ann.server.token)
+		l.ask(&l.tcp, "POST", path, 200, body, "Authorization", "Bearer "+l.ann.server.Listeners.token)
 	}
-	l.ask(&l.tcp, "POST", pathLogout, 200, "{}", "Authorization", "Bearer "+l.ann.server.token)
+	l.ask(&l.tcp, "POST", pathLogout, 200, "{}", "Authorization", "Bearer "+l.ann.server.Listeners.token)
 }
 
 func (l *live) link(t *testing.T) {
@@ -527,7 +527,7 @@ func (l *live) refused(t *testing.T) {
 			l.ask(l.client.HTTP, method, path, 415, `{}`, "Content-Type", "text/plain")
 		}
 	}
-	l.ask(&l.tcp, "POST", pathShares, http.StatusRequestEntityTooLarge, `{"path":"`+strings.Repeat("x", api.RequestMax)+`"}`, "Authorization", "Bearer "+l.ann.server.token)
+	l.ask(&l.tcp, "POST", pathShares, http.StatusRequestEntityTooLarge, `{"path":"`+strings.Repeat("x", api.RequestMax)+`"}`, "Authorization", "Bearer "+l.ann.server.Listeners.token)
 	for what, err := range map[string]error{
 		"an unknown share":    l.client.Remove(t.Context(), RemoveRequest{What: "no such"}, func(api.Event) {}),
 		"an unknown transfer": second(l.client.ChangeTransfer(t.Context(), "pause", jobs.TransferRequest{ID: "no such"})),

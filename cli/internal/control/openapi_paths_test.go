@@ -1,7 +1,6 @@
 package control
 
 import (
-	"context"
 	"maps"
 	"net/http"
 	"reflect"
@@ -346,7 +345,7 @@ func (s *schemas) operation(pattern string, d describedOperation) object {
 	case object:
 		answers["200"] = answer(object{"type": "object", "additionalProperties": true})
 	case listAnswer:
-		answers["200"] = answer(s.list(a.name, listField(pattern), d.lines[0]))
+		answers["200"] = answer(s.list(a.name, s.listField(pattern), d.lines[0]))
 	default:
 		answers["200"] = answer(s.ofValue(a))
 	}
@@ -368,9 +367,8 @@ func (s *schemas) operation(pattern string, d describedOperation) object {
 }
 
 // listField returns the field of an answer of one object that holds the lines of an operation.
-func listField(pattern string) string {
-	table := new(Server).routeTable(context.Background(), nil)
-	return table[slices.IndexFunc(table, func(r api.Route) bool { return r.Method+" "+r.Path == pattern })].Object.List
+func (s *schemas) listField(pattern string) string {
+	return s.routes[slices.IndexFunc(s.routes, func(r api.Route) bool { return r.Method+" "+r.Path == pattern })].Object.List
 }
 
 // oneOf returns the schema of a line that may have any of the types.

@@ -20,6 +20,8 @@ type schemas struct {
 	docs  map[string]string   // comments of fields, by "Type.Field"
 	words map[string][]string // values of types, by their names
 	all   map[string]any
+
+	routes []api.Route
 }
 
 // fieldWords lists the values of fields that are plain strings in Go.

@@ -58,7 +58,7 @@ func TestOpenAPIHasEveryRoute(t *testing.T) {
 			ids[op.ID] = true
 		}
 	}
-	for _, r := range new(Server).routeTable(t.Context(), nil) {
+	for _, r := range listRoutes(t) {
 		served = append(served, r.Method+" "+r.Path)
 	}
 	slices.Sort(inFile)

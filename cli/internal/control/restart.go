@@ -34,7 +34,7 @@ func (s *Server) quitDaemon(r *http.Request, _ StopRequest) (api.Event, error) {
 
 // stopAfterAnswer stops the peer when r has been answered.
 func (s *Server) stopAfterAnswer(r *http.Request, restart bool) error {
-	if s.cfg.PrepareStop == nil || s.tcp == nil {
+	if s.cfg.PrepareStop == nil || s.Listeners.tcp == nil {
 		return fault.Errorf(fault.Refused, "this device belongs to a command, and ends with it").OfKind(fault.KindNoRestart)
 	}
 	// A command's own request on the socket would count as work for others.
@@ -43,7 +43,7 @@ func (s *Server) stopAfterAnswer(r *http.Request, restart bool) error {
 		return fault.Errorf(fault.Refused, "this device is still %s for a command", what).OfKind(fault.KindNoRestart).
 			WithHint("end that command first").WithKey(fault.KeyCommandRuns, nil)
 	}
-	stop, err := s.cfg.PrepareStop(restart, access.LocalDialAddr(s.tcp).Port())
+	stop, err := s.cfg.PrepareStop(restart, access.LocalDialAddr(s.Listeners.tcp).Port())
 	if err == nil {
 		s.stays.setEnd(StayEnded{Replaced: restart, Quit: !restart})
 		context.AfterFunc(r.Context(), stop)

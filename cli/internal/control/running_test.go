@@ -148,12 +148,12 @@ func (p *running) add(t testing.TB, name string, data []byte) share.Share {
 // get sends one request on its own connection, with the token if it is needed.
 func (p *running) get(t testing.TB, method, path string, headers ...string) (*http.Response, []byte, error) {
 	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), method, p.server.URL()+path, nil)
+	r, err := http.NewRequestWithContext(t.Context(), method, p.server.Listeners.URL()+path, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !strings.HasPrefix(path, "/b3/") {
-		r.Header.Set("Authorization", "Bearer "+p.server.token)
+		r.Header.Set("Authorization", "Bearer "+p.server.Listeners.token)
 	}
 	for i := 0; i < len(headers); i += 2 {
 		r.Header.Set(headers[i], headers[i+1])

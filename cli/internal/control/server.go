@@ -26,10 +26,10 @@
 // changes anything. The port and the token stay the same after a restart. Other machines can connect only if
 // Config.API allows that.
 //
-// Begin reading at Server.routeTable, which lists the operations. Each is a method in the file of its subject,
-// next to its requests and events. The packages groups, folder, links, offers and jobs have operations of
-// their own. Package access opens the listeners and decides who may use them, and package localfiles reads the
-// files of this machine for the web interface.
+// Begin reading at newServer, which builds the parts of the server. No part knows the Server. The method routes
+// of a part lists its operations, which lie next to their requests and events. Server.routeTable adds those of
+// the packages groups, folder, links, offers and jobs. Package access opens the listeners and decides who may use
+// them, and package localfiles reads the files of this machine for the web interface.
 package control
 
 import (
@@ -37,7 +37,6 @@ import (
 	"context"
 	"io/fs"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -46,7 +45,6 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/cli/internal/control/access"
 	"github.com/p2pshare/p2pshare/cli/internal/control/aliases"
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
 	"github.com/p2pshare/p2pshare/cli/internal/control/doors"
@@ -157,17 +155,11 @@ type Config struct {
 
 // Server serves the control API of one data directory.
 type Server struct {
-	Doors doors.Server // connects the web interface with the desktop
+	Doors     doors.Server // connects the web interface with the desktop
+	Listeners *Listeners
 
 	cfg      Config
 	started  time.Time
-	control  net.Listener
-	tcp      net.Listener // nil without Config.TCP
-	tcp6     net.Listener // also listens on [::1], for localhost; may be nil
-	taken    int          // see TakenPort
-	open     net.Listener // listens on Config.MetricsAddr; may be nil
-	token    string
-	sessions access.Sessions
 	folder   *folder.Folder
 	links    *links.Server
 	groups   *groups.Server
@@ -175,7 +167,8 @@ type Server struct {
 	findings *metrics.Findings
 	offers   *offers.Server
 	jobs     *jobs.Server
-	blocks   chans.Bell // rings when the user blocks or unblocks a peer or a content ID
+	routes   []api.Route // the operations of the parts in this package
+	blocks   chans.Bell  // rings when the user blocks or unblocks a peer or a content ID
 	tasks    *tasks
 	stays    stayRequests
 	stopping <-chan struct{} // closed when Run begins to end; set before the first request
@@ -198,6 +191,26 @@ func Listen(cfg Config) (_ *Server, err error) {
 	if cfg.Web == nil {
 		cfg.Web = cfg.Page
 	}
+
+	s := newServer(cfg)
+	defer func() {
+		if err != nil {
+			s.Close()
+		}
+	}()
+
+	if err := s.Listeners.openSocket(cfg.Machine); err != nil {
+		return nil, err
+	}
+	health.SetAsideDamagedLists(cfg.Home)
+	if err := s.Listeners.openPorts(cfg); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// newServer builds the parts, each from the ones before it.
+func newServer(cfg Config) *Server {
 	s := &Server{cfg: cfg, started: time.Now(), tasks: newTasks()}
 	s.echoTest.running = make(chan struct{}, 1)
 	s.health = health.Peer{Home: cfg.Home, Node: cfg.Node, Library: cfg.Library, Coord: cfg.Coord, Sealed: cfg.Sealed, IsDaemon: cfg.Service >= api.ServiceServing,
@@ -209,16 +222,9 @@ func Listen(cfg Config) (_ *Server, err error) {
 	s.language.Store(&cfg.Language)
 	s.joined.Store(&s.started)
 	s.findings = metrics.NewFindings(s.listFindingsForMetrics, cfg.Coord)
-	defer func() {
-		if err != nil {
-			s.Close()
-		}
-	}()
-	s.control, err = listenControl(cfg.Machine, cfg.Home)
-	if err != nil {
-		return nil, err
-	}
-	health.SetAsideDamagedLists(cfg.Home)
+
+	s.Listeners = newListeners(cfg)
+
 	s.links = links.New(links.Config{Contents: s.gatewayConfig(), Alias: s.readAlias, Home: cfg.Home, WebPage: cfg.WebPage, Folder: s.folder,
 		Machine: cfg.Machine, Log: cfg.Log, Explain: s.explainSearchError})
 	s.offers = offers.New(offers.Config{Node: cfg.Node, Library: cfg.Library, Folder: s.folder, Links: s.links, Peers: cfg.Peers, EnterNetwork: s.dialPeersAndAwaitDHT, DialPeers: s.dialPeers, Self: cfg.Node.ID(),
@@ -234,26 +240,11 @@ func Listen(cfg Config) (_ *Server, err error) {
 		}})
 	s.jobs = jobs.New(jobs.Config{Home: cfg.Home, Node: cfg.Node, Library: cfg.Library, Folder: s.folder, Offers: s.offers,
 		Serves: cfg.Service >= api.ServiceServing, Peers: cfg.Peers, Explain: s.explainDownloadError, Log: cfg.Log})
-	if cfg.TCP {
-		s.token = cfg.Token
-		if s.token == "" {
-			s.token, err = access.LoadOrCreateToken(cfg.Home)
-			if err != nil {
-				return nil, err
-			}
-		}
-		if err := s.listenTCP(); err != nil {
-			return nil, err
-		}
-		s.sessions.LoadFrom(cfg.Home, s.token)
-	}
-	if cfg.MetricsAddr.IsValid() {
-		s.open, err = access.ListenOnUserAddr(cfg.MetricsAddr, "metrics", "--metrics")
-		if err != nil {
-			return nil, err
-		}
-	}
-	return s, nil
+
+	s.routes = slices.Concat(
+		s.Listeners.routes(),
+	)
+	return s
 }
 
 // Groups returns the server of the groups.
@@ -261,48 +252,6 @@ func (s *Server) Groups() *groups.Server { return s.groups }
 
 // Links returns the server of the links for browsers.
 func (s *Server) Links() *links.Server { return s.links }
-
-// MetricsURL returns the URL at which programs on this machine get metrics without a token, or "".
-func (s *Server) MetricsURL() string {
-	if s.open == nil {
-		return ""
-	}
-	return "http://" + access.LocalDialAddr(s.open).String() + pathMetrics
-}
-
-// URL returns the URL of the API for programs on this machine, such as http://127.0.0.1:4711. It is empty if
-// there is no TCP listener.
-func (s *Server) URL() string {
-	if s.tcp == nil {
-		return ""
-	}
-	return "http://" + access.LocalDialAddr(s.tcp).String()
-}
-
-// Open returns the address at which other machines can reach the API. It is zero if they can't.
-func (s *Server) Open() netip.AddrPort {
-	if s.tcp == nil || s.tcp.Addr().(*net.TCPAddr).IP.IsLoopback() {
-		return netip.AddrPort{}
-	}
-	return s.tcp.Addr().(*net.TCPAddr).AddrPort()
-}
-
-// NetworkURL returns the URL of the API for other machines on the local network. It is empty if the API is
-// not open to other machines, or if this machine has no address on the local network.
-func (s *Server) NetworkURL() string {
-	at := s.Open()
-	switch home := node.HomeAddr(); {
-	case !at.IsValid(), at.Addr().IsUnspecified() && !home.IsValid():
-		return ""
-	case at.Addr().IsUnspecified():
-		return "http://" + netip.AddrPortFrom(home, at.Port()).String()
-	}
-	return s.URL()
-}
-
-// TakenPort returns the saved TCP port if another program uses that port now, otherwise 0. If the port is in
-// use, this peer listens on a different one in this run.
-func (s *Server) TakenPort() int { return s.taken }
 
 // Run answers requests until ctx ends or another peer replaces this one. It then cancels open requests, waits for them, and
 // returns nil. Run can be called only once.
@@ -336,18 +285,11 @@ func (s *Server) Run(ctx context.Context) error {
 	if s.cfg.Service > api.ServiceHome { // wait until the node listens: until then, requests for neighbors fail, and the web interface does not repeat them
 		chans.Await(ctx, s.cfg.Node.Listening())
 	}
+
 	operations := s.apiHandler(ctx, g)
-	api.Serve(ctx, g, s.control, api.StripObjectPrefix(access.GuardSocket(s.tasks.trackCommandRequests(operations))))
-	if s.tcp != nil {
-		allowed := access.SeparateOrigins(s.tcp, s.tasks.trackMutatingRequests(operations))
-		guarded := api.StripObjectPrefix(access.GuardTCP(s.tcp, s.cfg.Hosts, s.token, s.cookieName(), &s.sessions, allowed))
-		api.Serve(ctx, g, s.tcp, guarded)
-		if s.tcp6 != nil {
-			api.Serve(ctx, g, s.tcp6, guarded)
-		}
-	}
-	if s.open != nil {
-		api.Serve(ctx, g, s.open, s.publicMetricsHandler(s.open))
+	s.Listeners.serveAPI(ctx, g, s.tasks.trackCommandRequests(operations), s.tasks.trackMutatingRequests(operations))
+	if l := s.Listeners.metrics; l != nil {
+		api.Serve(ctx, g, l, s.publicMetricsHandler(l))
 	}
 	return g.Wait()
 }
@@ -355,15 +297,7 @@ func (s *Server) Run(ctx context.Context) error {
 // Close closes the listeners and removes the socket. Run must have returned, or never have been called. It
 // may be called twice.
 func (s *Server) Close() error {
-	for _, l := range []net.Listener{s.tcp, s.tcp6, s.open} {
-		if l != nil {
-			l.Close()
-		}
-	}
-	if s.control != nil {
-		s.control.Close()
-		access.RemoveControlFiles(s.cfg.Home)
-	}
+	s.Listeners.close()
 	return nil
 }
 
@@ -397,7 +331,7 @@ func (s *Server) gatewayConfig() gateway.Config {
 
 // routeTable returns the operations. openapi.json describes each of them.
 func (s *Server) routeTable(ctx context.Context, g *errgroup.Group) []api.Route {
-	return slices.Concat(s.groups.Routes(), s.folder.Routes(), s.Doors.Routes(s.issueLoginURL), s.links.Routes(ctx, g), s.offers.Routes(ctx, g), s.jobs.Routes(ctx, g), syncfiles.Routes(s.cfg.Library), []api.Route{
+	return slices.Concat(s.groups.Routes(), s.folder.Routes(), s.Doors.Routes(s.Listeners.issueLoginURL), s.links.Routes(ctx, g), s.offers.Routes(ctx, g), s.jobs.Routes(ctx, g), syncfiles.Routes(s.cfg.Library), s.routes, []api.Route{
 		api.On("POST", pathShares, api.Runs(s.addShare)),
 		api.On("POST", pathAddMany, api.Runs(s.addShares)).Listing("outcomes", "outcome"),
 		api.On("GET", pathShares, api.Streams(s.listShares)).Listing("shares", ""),
@@ -447,9 +381,6 @@ func (s *Server) routeTable(ctx context.Context, g *errgroup.Group) []api.Route 
 		api.On("GET", pathEvents, s.streamEvents),
 		api.On("GET", pathLink, api.Objects(s.getLink)),
 		api.On("GET", pathQR, s.serveQR),
-		api.On("POST", pathSessions, api.Answers(s.createLoginURL)),
-		api.On("POST", pathLogin, s.serveLogin),
-		api.On("POST", pathLogout, s.serveLogout),
 		api.On("GET", pathOpenAPI, s.serveOpenAPI),
 	})
 }

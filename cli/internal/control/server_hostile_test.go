@@ -104,8 +104,8 @@ func TestPathsLeadNowhereElse(t *testing.T) {
 	// The shared file is now a symbolic link.
 	os.Remove(filepath.Join(p.dir, "album", "a.txt"))
 	os.Symlink(filepath.Join(p.dir, "secret.txt"), filepath.Join(p.dir, "album", "a.txt"))
-	self := strings.TrimPrefix(p.server.URL(), "http://")
-	for _, token := range []string{"", "Authorization: Bearer " + p.server.token} {
+	self := strings.TrimPrefix(p.server.Listeners.URL(), "http://")
+	for _, token := range []string{"", "Authorization: Bearer " + p.server.Listeners.token} {
 		for _, path := range []string{
 			"/b3/" + s.ID.Hex() + "/../../api/v1/id", "/b3/" + s.ID.Hex() + "/%2e%2e/%2e%2e/secret.txt", "/b3/" + s.ID.Hex() + "/..%2fsecret.txt",
 			"/b3/" + s.ID.Hex() + "/link.txt", "/b3/" + s.ID.Hex() + "/a.txt", "/b3/" + s.ID.Hex() + "?path=link.txt", "/b3/" + s.ID.Hex() + "?path=a.txt",
@@ -257,7 +257,7 @@ func TestFirstByteOfALargeFile(t *testing.T) {
 	firstByte := func(id content.ID, offset int) time.Duration {
 		p := startRunning(t, sharer)
 		start := time.Now()
-		r, _ := http.NewRequestWithContext(t.Context(), "GET", p.server.URL()+"/b3/"+id.Hex(), nil)
+		r, _ := http.NewRequestWithContext(t.Context(), "GET", p.server.Listeners.URL()+"/b3/"+id.Hex(), nil)
 		r.Header.Set("Range", fmt.Sprintf("bytes=%d-", offset))
 		resp, err := http.DefaultClient.Do(r)
 		if err != nil {

@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -20,10 +21,10 @@ import (
 	"github.com/p2pshare/p2pshare/share"
 )
 
-// startOffline starts a peer without a network, and its control API on the socket and on TCP.
-func startOffline(t *testing.T) (home string, s *Server) {
+// openOffline opens a node without a network, and its library. The result is enough to build a part.
+func openOffline(t *testing.T) Config {
 	t.Helper()
-	home = filepath.Join(t.TempDir(), "home")
+	home := filepath.Join(t.TempDir(), "home")
 	n, err := node.New(t.Context(), node.Config{Dir: home, Offline: true})
 	if err != nil {
 		t.Fatal(err)
@@ -34,8 +35,22 @@ func startOffline(t *testing.T) (home string, s *Server) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { l.Close() })
-	s, err = Listen(Config{Home: home, Node: n, Library: l, Service: api.ServiceHome, TCP: true, Version: "test",
-		Folder: filepath.Join(home, "..", "folder"), Web: testWeb})
+	return Config{Home: home, Node: n, Library: l, Service: api.ServiceHome, Version: "test",
+		Folder: filepath.Join(home, "..", "folder"), Web: testWeb, Log: slog.New(slog.DiscardHandler)}
+}
+
+// listRoutes returns all operations.
+func listRoutes(t *testing.T) []api.Route {
+	t.Helper()
+	return newServer(openOffline(t)).routeTable(t.Context(), nil)
+}
+
+// startOffline starts a peer without a network, and its control API on the socket and on TCP.
+func startOffline(t *testing.T) (home string, s *Server) {
+	t.Helper()
+	cfg := openOffline(t)
+	cfg.TCP = true
+	s, err := Listen(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +64,7 @@ func startOffline(t *testing.T) (home string, s *Server) {
 			t.Errorf("Run = %v, want nil", err)
 		}
 	})
-	return home, s
+	return cfg.Home, s
 }
 
 func TestServerAddsListsAndRemoves(t *testing.T) {
@@ -131,7 +146,7 @@ func TestTCPNeedsTheTokenOfTheHome(t *testing.T) {
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	for auth, want := range map[string]int{"": 401, "Bearer " + strings.TrimSpace(string(token)): 200} {
 		for path, want := range map[string]int{api.PathID: want, "/": 200, "/b3/00": 404} {
-			r, err := http.NewRequestWithContext(t.Context(), "GET", s.URL()+path, nil)
+			r, err := http.NewRequestWithContext(t.Context(), "GET", s.Listeners.URL()+path, nil)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -22,22 +22,22 @@ type Session struct {
 }
 
 // issueLoginURL returns the address of the web interface with a new login code.
-func (s *Server) issueLoginURL() (string, error) {
-	if s.tcp == nil {
+func (l *Listeners) issueLoginURL() (string, error) {
+	if l.tcp == nil {
 		return "", fault.Errorf(fault.Refused, "this device has no page: it ends with its command").WithHint("p2pshare daemon")
 	}
-	return s.URL() + "/#" + s.sessions.IssueLoginCode(time.Now()), nil
+	return l.URL() + "/#" + l.sessions.IssueLoginCode(time.Now()), nil
 }
 
 // createLoginURL answers POST /sessions.
-func (s *Server) createLoginURL(*http.Request, SessionRequest) (api.Event, error) {
-	url, err := s.issueLoginURL()
+func (l *Listeners) createLoginURL(*http.Request, SessionRequest) (api.Event, error) {
+	url, err := l.issueLoginURL()
 	if err != nil {
 		return nil, err
 	}
 	session := &Session{URL: url, Expires: access.CodeLife.Seconds()}
-	if network := s.NetworkURL(); network != "" && network != s.URL() {
-		session.NetworkURL = network + url[len(s.URL()):]
+	if network := l.NetworkURL(); network != "" && network != l.URL() {
+		session.NetworkURL = network + url[len(l.URL()):]
 	}
 	return session, nil
 }
@@ -53,45 +53,45 @@ func (*LoggedIn) Event() string { return "login" }
 
 // serveLogin answers POST /login. The header Authorization has a login code, or the API's token for users of other
 // machines, who may have no code.
-func (s *Server) serveLogin(w http.ResponseWriter, r *http.Request) {
+func (l *Listeners) serveLogin(w http.ResponseWriter, r *http.Request) {
 	if _, ok := api.Decode[SessionRequest](w, r); !ok {
 		return
 	}
-	if !s.sessions.AdmitLogin(r, time.Now()) {
+	if !l.sessions.AdmitLogin(r, time.Now()) {
 		api.WriteErrorStatus(w, http.StatusUnauthorized, errLogin)
 		return
 	}
-	cookie, key := s.sessions.LogIn(s.sessions.FindCookie(r, s.cookieName()), time.Now())
-	http.SetCookie(w, s.sessionCookie(cookie, int(access.SessionLife.Seconds())))
+	cookie, key := l.sessions.LogIn(l.sessions.FindCookie(r, l.cookieName()), time.Now())
+	http.SetCookie(w, l.sessionCookie(cookie, int(access.SessionLife.Seconds())))
 	api.NewStream(w, r, api.ContentTypeLines).Send(&LoggedIn{In: true, Key: key})
 }
 
 var errLogin = fault.Errorf(fault.Refused, "the login code is invalid or has expired").WithHint("p2pshare ui opens the page with another one")
 
 // serveLogout answers POST /logout. It ends the session of the request's key, and that of its cookie.
-func (s *Server) serveLogout(w http.ResponseWriter, r *http.Request) {
+func (l *Listeners) serveLogout(w http.ResponseWriter, r *http.Request) {
 	if _, ok := api.Decode[SessionRequest](w, r); !ok {
 		return
 	}
-	if s.tcp != nil {
-		s.sessions.LogOut(r, s.cookieName())
-		http.SetCookie(w, s.sessionCookie("", -1))
+	if l.tcp != nil {
+		l.sessions.LogOut(r, l.cookieName())
+		http.SetCookie(w, l.sessionCookie("", -1))
 	}
 	api.NewStream(w, r, api.ContentTypeLines).Send(&LoggedIn{})
 }
 
 // cookieName returns the name of the session cookie. It contains the port, so that the cookies of two peers on one
 // machine do not replace each other. If the API has no TCP listener, no such cookie is ever set.
-func (s *Server) cookieName() string {
-	if s.tcp == nil {
+func (l *Listeners) cookieName() string {
+	if l.tcp == nil {
 		return "none"
 	}
-	return fmt.Sprintf("p2pshare-%d", s.tcp.Addr().(*net.TCPAddr).Port)
+	return fmt.Sprintf("p2pshare-%d", l.tcp.Addr().(*net.TCPAddr).Port)
 }
 
 // sessionCookie returns a session cookie. If lifeSeconds is -1, the browser deletes the cookie. The cookie does not have the
 // attribute Secure, because there is no TLS on loopback. It is also sent with links from other sites, because it opens only
 // the empty page.
-func (s *Server) sessionCookie(value string, lifeSeconds int) *http.Cookie {
-	return &http.Cookie{Name: s.cookieName(), Value: value, Path: "/", MaxAge: lifeSeconds, HttpOnly: true, SameSite: http.SameSiteLaxMode}
+func (l *Listeners) sessionCookie(value string, lifeSeconds int) *http.Cookie {
+	return &http.Cookie{Name: l.cookieName(), Value: value, Path: "/", MaxAge: lifeSeconds, HttpOnly: true, SameSite: http.SameSiteLaxMode}
 }

@@ -21,11 +21,11 @@ import (
 // sendAs sends a request over TCP with one header. It looks as if it came through a proxy, so that no content is open to it.
 func sendAs(t *testing.T, s *Server, method, path, header, value string) *http.Response {
 	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), method, s.URL()+path, strings.NewReader("{}"))
+	r, err := http.NewRequestWithContext(t.Context(), method, s.Listeners.URL()+path, strings.NewReader("{}"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.Header = http.Header{"Content-Type": {"application/json"}, "Origin": {s.URL()}, "Referer": {s.URL() + "/"},
+	r.Header = http.Header{"Content-Type": {"application/json"}, "Origin": {s.Listeners.URL()}, "Referer": {s.Listeners.URL() + "/"},
 		"Sec-Fetch-Site": {"same-origin"}, "Via": {"1.1 proxy"}, header: {value}}
 	answer, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Do(r)
 	if err != nil {
@@ -38,13 +38,13 @@ func sendAs(t *testing.T, s *Server, method, path, header, value string) *http.R
 // Every other web server on the machine can receive the cookie, and can send any header with it.
 func TestCookieOpensNoData(t *testing.T) {
 	_, s := startOffline(t)
-	cookie, _ := s.sessions.LogIn("", time.Now())
+	cookie, _ := s.Listeners.sessions.LogIn("", time.Now())
 	hash := strings.Repeat("0", 64)
 	requests := []api.Route{{Method: "GET", Path: "/b3/" + hash}, {Method: "GET", Path: "/name/x"}, {Method: "PROPFIND", Path: "/"},
 		{Method: "PROPFIND", Path: "/dav/shares"}, {Method: "GET", Path: "/dav/shares/x"}, {Method: "GET", Path: pathMetrics}, {Method: "GET", Path: "/debug/pprof/"}}
 	for _, r := range append(requests, s.routeTable(t.Context(), nil)...) {
 		for _, prefix := range []string{"", api.ObjectPrefix} {
-			if got := sendAs(t, s, r.Method, prefix+r.Path, "Cookie", s.cookieName()+"="+cookie); got.StatusCode != 401 && r.Path != pathQR {
+			if got := sendAs(t, s, r.Method, prefix+r.Path, "Cookie", s.Listeners.cookieName()+"="+cookie); got.StatusCode != 401 && r.Path != pathQR {
 				t.Errorf("%s %s = %s, want 401", r.Method, prefix+r.Path, got.Status)
 			}
 		}
@@ -53,8 +53,8 @@ func TestCookieOpensNoData(t *testing.T) {
 
 func TestLogoutEndsOpenRequests(t *testing.T) {
 	_, s := startOffline(t)
-	_, key := s.sessions.LogIn("", time.Now())
-	_, otherKey := s.sessions.LogIn("", time.Now())
+	_, key := s.Listeners.sessions.LogIn("", time.Now())
+	_, otherKey := s.Listeners.sessions.LogIn("", time.Now())
 	large := filepath.Join(t.TempDir(), "large")
 	if err := errors.Join(os.WriteFile(large, nil, 0o600), os.Truncate(large, 64<<20)); err != nil { // more than the sockets buffer
 		t.Fatal(err)
@@ -95,8 +95,8 @@ func TestBrowserGetsInByACode(t *testing.T) {
 		t.Fatal(err)
 	}
 	origin, code, ok := strings.Cut(session.URL, "/#")
-	if !ok || origin != s.URL() || len(code) != 64 {
-		t.Fatalf("URL %q, want %s/#CODE", session.URL, s.URL())
+	if !ok || origin != s.Listeners.URL() || len(code) != 64 {
+		t.Fatalf("URL %q, want %s/#CODE", session.URL, s.Listeners.URL())
 	}
 	jar, err := cookiejar.New(nil)
 	if err != nil {
@@ -175,12 +175,12 @@ func TestBrowserGetsInByACode(t *testing.T) {
 	// A browser can also log in with the token.
 	status("POST", pathLogin, "Bearer wrong", 401)
 	status("POST", pathLogin, "", 401)
-	status("GET", pathStatus, keyOf(status("POST", pathLogin, "Bearer "+s.token, 200)), 200)
+	status("GET", pathStatus, keyOf(status("POST", pathLogin, "Bearer "+s.Listeners.token, 200)), 200)
 }
 
 func TestPagesAreClosedToOthers(t *testing.T) {
 	_, s := startOffline(t)
-	answer, err := http.Get(s.URL() + "/")
+	answer, err := http.Get(s.Listeners.URL() + "/")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -204,10 +204,10 @@ func TestPagesAreClosedToOthers(t *testing.T) {
 
 // TestNothingIsChangedByGET sends GET requests to all operations that change something.
 func TestNothingIsChangedByGET(t *testing.T) {
-	home, _ := startOffline(t)
+	home, s := startOffline(t)
 	client := connect(t, home)
 	reads := map[string]bool{}
-	table := new(Server).routeTable(t.Context(), nil)
+	table := s.routeTable(t.Context(), nil)
 	for _, r := range table {
 		reads[r.Path] = reads[r.Path] || r.Method == http.MethodGet
 	}

@@ -185,7 +185,7 @@ func (l *live) localFiles(t *testing.T) {
 		t.Errorf("a web page is served as %q with %v", body, h)
 	}
 	show := must(json.Marshal(ShowRequest{dir}))(t)
-	l.ask(&l.tcp, "POST", pathShow, http.StatusForbidden, string(show), "Authorization", "Bearer "+l.ann.server.token, "X-Forwarded-For", "192.0.2.7")
+	l.ask(&l.tcp, "POST", pathShow, http.StatusForbidden, string(show), "Authorization", "Bearer "+l.ann.server.Listeners.token, "X-Forwarded-For", "192.0.2.7")
 	askAnn[Shown](l, pathShow, 200, ShowRequest{filepath.Join(dir, "a.txt")})
 	l.ann.wantCall(t, "show "+filepath.Join(dir, "a.txt"))
 }

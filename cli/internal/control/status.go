@@ -140,7 +140,7 @@ func (s *Server) getStatus(r *http.Request) (*Status, error) {
 		Addrs: FullAddrs(s.cfg.Node.AddrInfo()), DHTPeers: s.cfg.Node.DHTPeers(), IPFS: s.cfg.Node.HasIPFS(), IPFSPeers: s.cfg.Node.IPFSPeers(),
 		Mainline: s.cfg.Node.HasMainline(), MainlineNodes: s.cfg.Node.Mainline().Nodes, Reach: s.cfg.Library.ReachOfCode(""),
 		Neighbors: len(s.cfg.Node.Neighbors()), Followed: len(followed), Home: s.cfg.Home, Folder: s.folder.Path(),
-		Version: s.cfg.Version, Since: s.started.UTC().Truncate(time.Second), API: s.URL()}
+		Version: s.cfg.Version, Since: s.started.UTC().Truncate(time.Second), API: s.Listeners.URL()}
 	st.Obstacles = s.listCodeObstacles(st.Reach)
 	st.ClosedNetwork = s.cfg.Node.InClosedNetwork()
 	st.Places = s.cfg.Node.Places()

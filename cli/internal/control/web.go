@@ -48,9 +48,9 @@ func (s *Server) registerWebInterface(mux *http.ServeMux) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		w.Header().Set("Cache-Control", "no-store")
 		// The web interface goes to /?login if it has the cookie, but no valid key.
-		if cookie := s.sessions.FindCookie(r, s.cookieName()); cookie != "" && !r.URL.Query().Has("login") {
-			if s.sessions.RenewSessionIfDue(cookie, time.Now()) {
-				http.SetCookie(w, s.sessionCookie(cookie, int(access.SessionLife.Seconds())))
+		if cookie := s.Listeners.sessions.FindCookie(r, s.Listeners.cookieName()); cookie != "" && !r.URL.Query().Has("login") {
+			if s.Listeners.sessions.RenewSessionIfDue(cookie, time.Now()) {
+				http.SetCookie(w, s.Listeners.sessionCookie(cookie, int(access.SessionLife.Seconds())))
 			}
 			setWebHeaders(w.Header(), webPolicy)
 			w.Write(s.insertLanguages(index))
@@ -149,7 +149,7 @@ const openAPIServer = "http://127.0.0.1:4711"
 // serveOpenAPI answers GET /openapi.json. It inserts the URL of this peer, so that generated clients connect to
 // it.
 func (s *Server) serveOpenAPI(w http.ResponseWriter, r *http.Request) {
-	server := s.URL()
+	server := s.Listeners.URL()
 	if _, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr); ok { // over TCP, r.Host is the address by which the client reaches this peer
 		server = "http://" + r.Host
 	}

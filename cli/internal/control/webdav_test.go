@@ -33,8 +33,8 @@ func serveByDAV(t *testing.T, p *running, dir string) map[string]davFolder {
 	s := must(p.lib.Add(t.Context(), dir, share.AddOptions{}))(t)
 	l, _, _ := startLink(t, p, links.ServeLinkRequest{What: dir, Path: dir})
 	_, token, _ := strings.Cut(l.URL, "#")
-	inDrive := &links.ServingLink{URL: p.server.URL() + "/dav/shares/" + string(s.Name)}
-	return map[string]davFolder{"drive": {newBrowser(t, inDrive), p.server.token}, "link": {newBrowser(t, l), token}}
+	inDrive := &links.ServingLink{URL: p.server.Listeners.URL() + "/dav/shares/" + string(s.Name)}
+	return map[string]davFolder{"drive": {newBrowser(t, inDrive), p.server.Listeners.token}, "link": {newBrowser(t, l), token}}
 }
 
 // sendUnfinished returns the status for a PROPFIND whose body never ends.
@@ -162,7 +162,7 @@ func TestRequestDecidesWhoIsAskedForAPassword(t *testing.T) {
 	t.Parallel()
 	p := startRunning(t)
 	link := serveByDAV(t, p, writeAlbum(t, p.dir))["link"].browser
-	daemon := newBrowser(t, &links.ServingLink{URL: p.server.URL()})
+	daemon := newBrowser(t, &links.ServingLink{URL: p.server.Listeners.URL()})
 	anything := []string{"Accept", "*/*"}
 	wget2 := []string{"Accept", "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8"}
 	page := []string{"Accept", "text/html, */*;q=0.8", "Accept-Language", "en"} // also what KDE sends

@@ -170,7 +170,7 @@ func (a *attendant) openPage(ctx context.Context, view string) error {
 		return err
 	}
 	// A daemon of systemd may have no display. The login code must not go this way, but the browser is usually logged in.
-	return desktop.BrowseViaBus(ctx, a.con.IO.Env, a.use.Own.Control.URL()+"/#"+view)
+	return desktop.BrowseViaBus(ctx, a.con.IO.Env, a.use.Own.Control.Listeners.URL()+"/#"+view)
 }
 
 func (a *attendant) logFailure(err error) {

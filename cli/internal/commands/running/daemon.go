@@ -125,8 +125,8 @@ func runDaemonUntilRestart(ctx context.Context, con *console.Console, s *config.
 }
 
 func noteTakenPort(con *console.Console, p *connect.OwnPeer) {
-	if port := p.Control.TakenPort(); port != 0 {
-		con.PrintNote("another program uses port %d, so the web interface and the API are at %s for this run; bookmarks and drives with the old address work again when that port is free", port, p.Control.URL())
+	if port := p.Control.Listeners.TakenPort(); port != 0 {
+		con.PrintNote("another program uses port %d, so the web interface and the API are at %s for this run; bookmarks and drives with the old address work again when that port is free", port, p.Control.Listeners.URL())
 	}
 }
 
@@ -148,7 +148,7 @@ func printReady(con *console.Console, r *control.Ready) {
 // noteExposedAPI prints a note if other machines can reach the web interface and the API, with the address and
 // the token that they need.
 func noteExposedAPI(con *console.Console, s *config.Settings, p *connect.OwnPeer) {
-	at := p.Control.Open()
+	at := p.Control.Listeners.Open()
 	if !at.IsValid() {
 		return
 	}
@@ -156,7 +156,7 @@ func noteExposedAPI(con *console.Console, s *config.Settings, p *connect.OwnPeer
 	if !s.IsSet("api_token") && !s.IsSet("api_token_file") {
 		token = "the token in api.token of " + share.Escape(s.Home)
 	}
-	address := cmp.Or(p.Control.NetworkURL(), fmt.Sprintf("port %d of this device", at.Port()))
+	address := cmp.Or(p.Control.Listeners.NetworkURL(), fmt.Sprintf("port %d of this device", at.Port()))
 	con.PrintNote("other devices can open %s in a browser and log in with %s; the connection is not encrypted", address, token)
 }
 
