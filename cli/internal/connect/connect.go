@@ -63,7 +63,7 @@ func Run(ctx context.Context, con *console.Console, s *config.Settings, need Nee
 				NoteLastingFolders(con, use.Own.Library, s.OwnFolder)
 			}
 			err = RunOwnPeer(ctx, con, s, use.Own, fn)
-			replaced = use.Own.Control.IsReplaced()
+			replaced = use.Own.Control.Tasks.IsReplaced()
 			if !replaced {
 				return err
 			}
@@ -117,7 +117,7 @@ func RunOwnPeer(ctx context.Context, con *console.Console, s *config.Settings, p
 			p.Node.Greet() // a visitor learns the names of neighbors only from their answers
 		}
 		return fn(ctx, &Session{Client: client, Own: p, Settings: s})
-	}, func(running context.Context) { awaitOtherCommands(running, con, p.Control) })
+	}, func(running context.Context) { awaitOtherCommands(running, con, p.Control.Tasks) })
 }
 
 // RunWithDaemon calls fn with the running daemon. If there is none, it returns an error. It does not start a

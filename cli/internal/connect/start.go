@@ -138,14 +138,14 @@ func OpenExclusivePeer(ctx context.Context, con *console.Console, s *config.Sett
 // awaitOtherCommands waits until no other command needs the peer that this command has started, or until the user interrupts
 // the wait. ctx ends if the peer fails. Closing the terminal does not end the wait, because the other commands may run in
 // other terminals.
-func awaitOtherCommands(ctx context.Context, con *console.Console, peer *control.Server) {
-	what, changed := peer.NextForOthers()
+func awaitOtherCommands(ctx context.Context, con *console.Console, tasks *control.Tasks) {
+	what, changed := tasks.NextForOthers()
 	if what == "" {
 		return
 	}
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	for noted := ""; what != ""; what, changed = peer.NextForOthers() {
+	for noted := ""; what != ""; what, changed = tasks.NextForOthers() {
 		if what != noted {
 			noted = what
 			con.PrintNote("still %s for another command; Ctrl-C ends that too", what)

@@ -39,7 +39,7 @@ func (s *Server) stopAfterAnswer(r *http.Request, restart bool) error {
 	}
 	// A command's own request on the socket would count as work for others.
 	api.DescribeTask(r.Context(), "stopping", true)
-	if what, _ := s.NextForOthers(); what != "" {
+	if what, _ := s.Tasks.NextForOthers(); what != "" {
 		return fault.Errorf(fault.Refused, "this device is still %s for a command", what).OfKind(fault.KindNoRestart).
 			WithHint("end that command first").WithKey(fault.KeyCommandRuns, nil)
 	}

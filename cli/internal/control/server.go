@@ -157,6 +157,7 @@ type Config struct {
 type Server struct {
 	Doors     doors.Server // connects the web interface with the desktop
 	Listeners *Listeners
+	Tasks     *Tasks
 
 	cfg      Config
 	started  time.Time
@@ -169,7 +170,6 @@ type Server struct {
 	jobs     *jobs.Server
 	routes   []api.Route // the operations of the parts in this package
 	blocks   chans.Bell  // rings when the user blocks or unblocks a peer or a content ID
-	tasks    *tasks
 	stays    stayRequests
 	stopping <-chan struct{} // closed when Run begins to end; set before the first request
 	watchers atomic.Int32    // number of clients of GET /events
@@ -211,7 +211,7 @@ func Listen(cfg Config) (_ *Server, err error) {
 
 // newServer builds the parts, each from the ones before it.
 func newServer(cfg Config) *Server {
-	s := &Server{cfg: cfg, started: time.Now(), tasks: newTasks()}
+	s := &Server{cfg: cfg, started: time.Now()}
 	s.echoTest.running = make(chan struct{}, 1)
 	s.health = health.Peer{Home: cfg.Home, Node: cfg.Node, Library: cfg.Library, Coord: cfg.Coord, Sealed: cfg.Sealed, IsDaemon: cfg.Service >= api.ServiceServing,
 		Downloads: func() string { return s.folder.Path() }}
@@ -224,6 +224,7 @@ func newServer(cfg Config) *Server {
 	s.findings = metrics.NewFindings(s.listFindingsForMetrics, cfg.Coord)
 
 	s.Listeners = newListeners(cfg)
+	s.Tasks = newTasks(cfg)
 
 	s.links = links.New(links.Config{Contents: s.gatewayConfig(), Alias: s.readAlias, Home: cfg.Home, WebPage: cfg.WebPage, Folder: s.folder,
 		Machine: cfg.Machine, Log: cfg.Log, Explain: s.explainSearchError})
@@ -258,7 +259,7 @@ func (s *Server) Links() *links.Server { return s.links }
 func (s *Server) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(s.tasks.running, cancel)()
+	defer context.AfterFunc(s.Tasks.running, cancel)()
 	g, ctx := errgroup.WithContext(api.WithLog(ctx, s.cfg.Log, s.cfg.Home))
 	s.stopping = ctx.Done()
 	if s.cfg.Service >= api.ServiceServing {
@@ -287,7 +288,7 @@ func (s *Server) Run(ctx context.Context) error {
 	}
 
 	operations := s.apiHandler(ctx, g)
-	s.Listeners.serveAPI(ctx, g, s.tasks.trackCommandRequests(operations), s.tasks.trackMutatingRequests(operations))
+	s.Listeners.serveAPI(ctx, g, s.Tasks.trackCommandRequests(operations), s.Tasks.trackMutatingRequests(operations))
 	if l := s.Listeners.metrics; l != nil {
 		api.Serve(ctx, g, l, s.publicMetricsHandler(l))
 	}

@@ -129,7 +129,7 @@ func (s *Server) helloEvent() *api.Hello {
 		Service: s.cfg.Service, Version: s.cfg.Version, Temporary: s.cfg.Temporary, SharesPaused: s.cfg.Service >= api.ServiceServing && !s.servesShares(),
 		PassesOn: s.stays.countOpen(isPassingOn) > 0, Bootstrap: s.cfg.Node.Role() == node.RoleHelper, Started: s.started.UTC()}
 	if s.cfg.Temporary {
-		hello.Activity = s.tasks.describeOldest()
+		hello.Activity = s.Tasks.describeOldest()
 	}
 	return hello
 }

@@ -159,7 +159,7 @@ func (s *Server) serveStayRequest(r *http.Request, req StayRequest, out *api.Str
 	s.stays.mu.Lock()
 	end := s.stays.end
 	s.stays.mu.Unlock()
-	end.Replaced = end.Replaced || s.IsReplaced()
+	end.Replaced = end.Replaced || s.Tasks.IsReplaced()
 	out.Send(&end)
 	return nil, nil
 }
@@ -251,7 +251,7 @@ func (s *Server) HasSuccessor() bool {
 	s.stays.mu.Lock()
 	defer s.stays.mu.Unlock()
 	goesOn := func(req *StayRequest) bool { return !req.isOwn && (req.Shares || req.PassesOn) }
-	return s.IsReplaced() || s.stays.end.Replaced || (!s.stays.end.Quit && slices.ContainsFunc(s.stays.open, goesOn))
+	return s.Tasks.IsReplaced() || s.stays.end.Replaced || (!s.stays.end.Quit && slices.ContainsFunc(s.stays.open, goesOn))
 }
 
 // servesShares reports whether other peers can download the shares now.

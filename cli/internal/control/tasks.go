@@ -11,9 +11,11 @@ import (
 	"github.com/p2pshare/p2pshare/node/kit/chans"
 )
 
-// tasks are the requests of commands that this peer is working on. If a command has started the peer for itself, it
+// Tasks are the requests of commands that this peer is working on. If a command has started the peer for itself, it
 // must know whether other commands still need the peer, and whether another peer can replace it.
-type tasks struct {
+type Tasks struct {
+	temporary bool // see Config.Temporary
+
 	mu      sync.Mutex
 	open    []*api.Task // guarded by mu
 	changed chans.Bell  // guarded by mu
@@ -22,15 +24,15 @@ type tasks struct {
 	stop    context.CancelFunc
 }
 
-func newTasks() *tasks {
+func newTasks(cfg Config) *Tasks {
 	running, stop := context.WithCancel(context.Background())
-	return &tasks{running: running, stop: stop}
+	return &Tasks{temporary: cfg.Temporary, running: running, stop: stop}
 }
 
 // trackMutatingRequests returns a handler that records each request of a browser as a task, and passes it to next. Requests that
 // change nothing, such as GET /events, are not recorded. The tasks belong to the command that has started the peer, because that
 // command shows the web interface.
-func (t *tasks) trackMutatingRequests(next http.Handler) http.Handler {
+func (t *Tasks) trackMutatingRequests(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if access.IsMutatingRequest(r) {
 			defer t.addTask(&api.Task{Own: true})()
@@ -40,7 +42,7 @@ func (t *tasks) trackMutatingRequests(next http.Handler) http.Handler {
 }
 
 // trackCommandRequests returns a handler that records each request of a command as a task, and passes it to next.
-func (t *tasks) trackCommandRequests(next http.Handler) http.Handler {
+func (t *Tasks) trackCommandRequests(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == api.PathID || r.URL.Path == pathReplace || r.URL.Path == pathConfig { // these requests need no peer
 			next.ServeHTTP(w, r)
@@ -55,7 +57,7 @@ func (t *tasks) trackCommandRequests(next http.Handler) http.Handler {
 	})
 }
 
-func (t *tasks) addTask(task *api.Task) (end func()) {
+func (t *Tasks) addTask(task *api.Task) (end func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.open = append(t.open, task)
@@ -69,7 +71,7 @@ func (t *tasks) addTask(task *api.Task) (end func()) {
 
 // stopIfTasksCanMove stops this peer if every open task can continue with another peer. Otherwise the result names a
 // task that can't. A peer without tasks is not replaced, because it is about to stop anyway.
-func (t *tasks) stopIfTasksCanMove(beforeStop func()) *Replaced {
+func (t *Tasks) stopIfTasksCanMove(beforeStop func()) *Replaced {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if i := slices.IndexFunc(t.open, func(task *api.Task) bool { return !task.CanMove() }); i >= 0 {
@@ -87,7 +89,7 @@ func (t *tasks) stopIfTasksCanMove(beforeStop func()) *Replaced {
 }
 
 // describeOldest returns what the peer has been working on for the longest time, or "".
-func (t *tasks) describeOldest() string {
+func (t *Tasks) describeOldest() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.open) == 0 {
@@ -99,15 +101,15 @@ func (t *tasks) describeOldest() string {
 // NextForOthers describes a task for which this peer must keep running, or returns "". Such a task belongs to a command that did
 // not start the peer, and that can't continue without it. The channel is closed when any task ends. The result is always "" for a
 // daemon, which stops when it is told to.
-func (s *Server) NextForOthers() (what string, changed <-chan struct{}) {
-	if !s.cfg.Temporary || s.IsReplaced() {
+func (t *Tasks) NextForOthers() (what string, changed <-chan struct{}) {
+	if !t.temporary || t.IsReplaced() {
 		return "", nil
 	}
-	s.tasks.mu.Lock()
-	defer s.tasks.mu.Unlock()
-	for _, task := range s.tasks.open {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, task := range t.open {
 		if !task.Own && !task.Reads && !task.Resumes() {
-			return task.What(), s.tasks.changed.Next()
+			return task.What(), t.changed.Next()
 		}
 	}
 	return "", nil
@@ -115,12 +117,12 @@ func (s *Server) NextForOthers() (what string, changed <-chan struct{}) {
 
 // Hold records a task for a program that serves others with its own peer. Another peer may replace this one during the task. The
 // returned context ends with ctx, or when the peer is replaced. The caller calls end when it no longer serves.
-func (s *Server) Hold(ctx context.Context, what string) (_ context.Context, end func()) {
+func (t *Tasks) Hold(ctx context.Context, what string) (_ context.Context, end func()) {
 	task := &api.Task{Own: true}
 	task.Describe(what, true)
-	endTask := s.tasks.addTask(task)
+	endTask := t.addTask(task)
 	ctx, cancel := context.WithCancel(ctx)
-	stop := context.AfterFunc(s.tasks.running, cancel)
+	stop := context.AfterFunc(t.running, cancel)
 	return ctx, func() {
 		stop()
 		cancel()
@@ -129,7 +131,7 @@ func (s *Server) Hold(ctx context.Context, what string) (_ context.Context, end 
 }
 
 // IsReplaced reports whether another peer of the same data directory replaces this one.
-func (s *Server) IsReplaced() bool { return s.tasks.running.Err() != nil }
+func (t *Tasks) IsReplaced() bool { return t.running.Err() != nil }
 
 // ReplaceRequest is the body of POST /replace. A command sends it if it needs a peer that can do more than the running
 // one, which another command has started for itself.
@@ -153,7 +155,7 @@ func (s *Server) serveReplaceRequest(_ *http.Request, req ReplaceRequest) (api.E
 	}
 
 	commands := s.stays.listAddingCommands()
-	return s.tasks.stopIfTasksCanMove(func() {
+	return s.Tasks.stopIfTasksCanMove(func() {
 		if req.Stays {
 			s.handOverShares(commands)
 		}
