@@ -13,7 +13,7 @@ var ErrTerminated = fmt.Errorf("terminated: %w", context.Canceled)
 // is the context of the command that runs the peer.
 func (p *OwnPeer) sayGoodbyeIfMeant(command context.Context) {
 	isByPerson := errors.Is(command.Err(), context.Canceled) && context.Cause(command) != ErrTerminated
-	if isByPerson && !p.Control.HasSuccessor() {
+	if isByPerson && !p.Control.Stays.HasSuccessor() {
 		p.Node.SayGoodbye(context.WithoutCancel(command))
 	}
 }

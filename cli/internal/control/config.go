@@ -49,7 +49,7 @@ func (s *Server) updateIPFSValue(v *ConfigValue) {
 		v.Values, v.From = []string{"true"}, "config.toml" // POST /ipfs and POST /settings have saved it there
 	case !s.cfg.Temporary && s.cfg.Library.SharesInIPFS():
 		v.Values = []string{"true"}
-	case s.stays.countOpen(func(req *StayRequest) bool { return req.IPFS }) > 0 && v.From != "config.toml":
+	case s.Stays.countOpen(func(req *StayRequest) bool { return req.IPFS }) > 0 && v.From != "config.toml":
 		v.Values = []string{"true"}
 		v.From = "flag --ipfs"
 		v.Needed = true

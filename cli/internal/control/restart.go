@@ -45,7 +45,7 @@ func (s *Server) stopAfterAnswer(r *http.Request, restart bool) error {
 	}
 	stop, err := s.cfg.PrepareStop(restart, access.LocalDialAddr(s.Listeners.tcp).Port())
 	if err == nil {
-		s.stays.setEnd(StayEnded{Replaced: restart, Quit: !restart})
+		s.Stays.setEnd(StayEnded{Replaced: restart, Quit: !restart})
 		context.AfterFunc(r.Context(), stop)
 	}
 	return err

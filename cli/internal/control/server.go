@@ -158,6 +158,7 @@ type Server struct {
 	Doors     doors.Server // connects the web interface with the desktop
 	Listeners *Listeners
 	Tasks     *Tasks
+	Stays     *Stays
 
 	cfg      Config
 	started  time.Time
@@ -168,13 +169,11 @@ type Server struct {
 	findings *metrics.Findings
 	offers   *offers.Server
 	jobs     *jobs.Server
-	routes   []api.Route // the operations of the parts in this package
-	blocks   chans.Bell  // rings when the user blocks or unblocks a peer or a content ID
-	stays    stayRequests
-	stopping <-chan struct{} // closed when Run begins to end; set before the first request
-	watchers atomic.Int32    // number of clients of GET /events
-	limiting sync.Mutex      // held while limits, settings or the last audience change
-	devices  sync.Mutex      // held while the words of a device are computed, which needs 16 MiB, and while labels are saved
+	routes   []api.Route  // the operations of the parts in this package
+	blocks   chans.Bell   // rings when the user blocks or unblocks a peer or a content ID
+	watchers atomic.Int32 // number of clients of GET /events
+	limiting sync.Mutex   // held while limits, settings or the last audience change
+	devices  sync.Mutex   // held while the words of a device are computed, which needs 16 MiB, and while labels are saved
 
 	language atomic.Pointer[string]    // see Config.Language
 	alias    atomic.Pointer[string]    // replaces cfg.Alias; nil until the user renames this peer
@@ -225,6 +224,7 @@ func newServer(cfg Config) *Server {
 
 	s.Listeners = newListeners(cfg)
 	s.Tasks = newTasks(cfg)
+	s.Stays = newStays(cfg, s.Tasks)
 
 	s.links = links.New(links.Config{Contents: s.gatewayConfig(), Alias: s.readAlias, Home: cfg.Home, WebPage: cfg.WebPage, Folder: s.folder,
 		Machine: cfg.Machine, Log: cfg.Log, Explain: s.explainSearchError})
@@ -261,7 +261,7 @@ func (s *Server) Run(ctx context.Context) error {
 	defer cancel()
 	defer context.AfterFunc(s.Tasks.running, cancel)()
 	g, ctx := errgroup.WithContext(api.WithLog(ctx, s.cfg.Log, s.cfg.Home))
-	s.stopping = ctx.Done()
+	s.Stays.stopping = ctx.Done()
 	if s.cfg.Service >= api.ServiceServing {
 		s.folder.RemoveTemps()
 		s.cfg.Node.AddKnownDevices(func(ctx context.Context) []peer.ID {

@@ -163,7 +163,7 @@ func (s *Server) addFilesTogether(ctx context.Context, req AddManyRequest, area 
 			return os.Lstat(path)
 		}})
 	announced := slices.Repeat([]share.Announced{share.AnnouncedNone}, len(all))
-	if s.servesShares() {
+	if s.Stays.servesShares() {
 		announced = s.cfg.Library.AnnounceMany(ctx, all)
 	}
 	out.AbortIfCutOff()
@@ -180,7 +180,7 @@ func (s *Server) addFilesTogether(ctx context.Context, req AddManyRequest, area 
 		}
 		if !advised {
 			link, reach = s.awaitShareLink(ctx, o.Share) // all links contain the same addresses, so find them only once
-			s.recordReach(req.Command, reach)
+			s.Stays.recordReach(req.Command, reach)
 			s.adviseIfUnreachable(o.Share, out)
 			advised = true
 		}
@@ -206,7 +206,7 @@ type Linked struct {
 }
 
 func (s *Server) awaitShareLink(ctx context.Context, sh share.Share) (link share.Link, reach share.LinkReach) {
-	if !s.servesShares() || !s.cfg.Library.StandingOf(sh).IsServed() {
+	if !s.Stays.servesShares() || !s.cfg.Library.StandingOf(sh).IsServed() {
 		return s.cfg.Library.Link(sh), ""
 	}
 	if !sh.Scope.LANOnly {

@@ -295,12 +295,12 @@ func (s *Server) sharePath(ctx context.Context, req AddRequest, terms checkedTer
 	}
 
 	announced := share.AnnouncedNone
-	if s.servesShares() {
+	if s.Stays.servesShares() {
 		announced = s.cfg.Library.Announce(ctx, added)
 	}
 
 	link, reach := s.awaitShareLink(ctx, added)
-	s.recordReach(terms.Command, reach)
+	s.Stays.recordReach(terms.Command, reach)
 	s.adviseIfUnreachable(added, out)
 	return s.describeAdded(ctx, added, announced, link, reach, req.WebPage), nil
 }
@@ -323,7 +323,7 @@ func (s *Server) adviseIfUnreachable(added share.Share, out *api.Stream) {
 	if added.Scope.LANOnly {
 		return
 	}
-	if s.servesShares() {
+	if s.Stays.servesShares() {
 		if advice := s.claimOneTimeLANAdvice("only this network can reach it; to go further, see p2pshare help networks"); advice != "" {
 			out.Note(advice)
 		}

@@ -126,8 +126,8 @@ func FullAddrs(p peer.AddrInfo) []string {
 
 func (s *Server) helloEvent() *api.Hello {
 	hello := &api.Hello{PeerID: s.cfg.Node.ID(), Addrs: FullAddrs(s.cfg.Node.AddrInfo()), PID: os.Getpid(),
-		Service: s.cfg.Service, Version: s.cfg.Version, Temporary: s.cfg.Temporary, SharesPaused: s.cfg.Service >= api.ServiceServing && !s.servesShares(),
-		PassesOn: s.stays.countOpen(isPassingOn) > 0, Bootstrap: s.cfg.Node.Role() == node.RoleHelper, Started: s.started.UTC()}
+		Service: s.cfg.Service, Version: s.cfg.Version, Temporary: s.cfg.Temporary, SharesPaused: s.cfg.Service >= api.ServiceServing && !s.Stays.servesShares(),
+		PassesOn: s.Stays.countOpen(isPassingOn) > 0, Bootstrap: s.cfg.Node.Role() == node.RoleHelper, Started: s.started.UTC()}
 	if s.cfg.Temporary {
 		hello.Activity = s.Tasks.describeOldest()
 	}

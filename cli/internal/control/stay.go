@@ -102,17 +102,6 @@ const (
 	endedKept    = 100                    // how many ended uploads are kept for slow clients
 )
 
-// stayRequests are the open requests POST /stay.
-type stayRequests struct {
-	mu    sync.Mutex     // also held while the shares are paused or resumed, so that this happens in the order of the changes
-	open  []*StayRequest // guarded by mu
-	end   StayEnded      // guarded by mu: why the peer stops
-	ended []share.Upload // guarded by mu: the latest uploads that have ended, because the library returns each only once
-	count int            // guarded by mu: the number of uploads that have ever been in ended
-
-	changed chans.Bell // rings when open has changed
-}
-
 // serveStayRequest answers POST /stay.
 func (s *Server) serveStayRequest(r *http.Request, req StayRequest, out *api.Stream) (api.Event, error) {
 	if s.cfg.Service < api.ServiceServing {
@@ -130,8 +119,8 @@ func (s *Server) serveStayRequest(r *http.Request, req StayRequest, out *api.Str
 	ctx := r.Context()
 	req.isOwn = api.NewTask(r).Own
 	api.DescribeTask(ctx, fault.OneLine(req.Activity), true)
-	s.changeStays(func(open []*StayRequest) []*StayRequest { return append(open, &req) })
-	defer s.changeStays(func(open []*StayRequest) []*StayRequest {
+	s.Stays.changeStays(func(open []*StayRequest) []*StayRequest { return append(open, &req) })
+	defer s.Stays.changeStays(func(open []*StayRequest) []*StayRequest {
 		return slices.DeleteFunc(open, func(other *StayRequest) bool { return other == &req })
 	})
 	if req.Mainline {
@@ -149,114 +138,15 @@ func (s *Server) serveStayRequest(r *http.Request, req StayRequest, out *api.Str
 	if req.Command != "" {
 		req.Nearby = req.Nearby || !s.cfg.Library.GoesFar()
 		s.cfg.Library.BeginCommand(req.Command, !req.Nearby)
-		defer s.endCommand(req.Command)
+		defer s.Stays.endCommand(req.Command)
 	}
 	out.Begin(api.ContentTypeLines)
 	if api.WantsObject(r) { // such a client can't follow events
 		return &StayEnded{}, nil
 	}
 	s.streamStayEvents(ctx, &req, out)
-	s.stays.mu.Lock()
-	end := s.stays.end
-	s.stays.mu.Unlock()
-	end.Replaced = end.Replaced || s.Tasks.IsReplaced()
-	out.Send(&end)
+	out.Send(s.Stays.describeEnd())
 	return nil, nil
-}
-
-func (s *Server) endCommand(id string) {
-	if !s.isStopping() {
-		s.cfg.Library.EndCommand(id)
-	}
-}
-
-// isStopping reports whether the peer is about to close. Its commands may continue with the next peer, so it must not
-// answer that their shares have ended.
-func (s *Server) isStopping() bool {
-	select {
-	case <-s.stopping:
-		return true
-	default:
-		return false
-	}
-}
-
-// changeStays changes the open requests. A temporary peer then serves the shares if one of them asks for that.
-func (s *Server) changeStays(change func([]*StayRequest) []*StayRequest) {
-	s.stays.mu.Lock()
-	defer s.stays.mu.Unlock()
-	s.stays.open = change(s.stays.open)
-	s.stays.changed.Ring()
-	if !slices.ContainsFunc(s.stays.open, isPassingOn) {
-		s.cfg.Library.EndPassingOn()
-	}
-	if !s.cfg.Temporary || s.isStopping() {
-		return
-	}
-
-	s.cfg.Library.ResumeStopped(slices.ContainsFunc(s.stays.open, isResuming))
-	if slices.ContainsFunc(s.stays.open, isSharing) {
-		s.cfg.Library.ResumeShares()
-	} else {
-		s.cfg.Library.PauseShares()
-	}
-}
-
-func isSharing(req *StayRequest) bool   { return req.Shares }
-func isResuming(req *StayRequest) bool  { return req.Shares && req.Command == "" }
-func isAdding(req *StayRequest) bool    { return req.Shares && req.Command != "" }
-func isPassingOn(req *StayRequest) bool { return req.PassesOn }
-
-// handOverShares keeps the shares of the running commands for the daemon that replaces this peer, so that their downloads meet no
-// gap. Each command also asks that daemon itself. If it finds a temporary peer instead, its shares end with it again.
-func (s *Server) handOverShares(commands []string) {
-	for _, command := range commands {
-		if err := s.cfg.Library.KeepCommand(command, true); err != nil {
-			s.cfg.Log.Warn("handing shares over to the daemon failed", "err", err)
-		}
-	}
-}
-
-func (st *stayRequests) listAddingCommands() (commands []string) {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	for _, req := range st.open {
-		if isAdding(req) {
-			commands = append(commands, req.Command)
-		}
-	}
-	return commands
-}
-
-func (st *stayRequests) countOpen(match func(*StayRequest) bool) (n int) {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	for _, req := range st.open {
-		if match(req) {
-			n++
-		}
-	}
-	return n
-}
-
-func (st *stayRequests) setEnd(end StayEnded) {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	st.end = end
-}
-
-// HasSuccessor reports whether another peer will serve the shares when this one stops: it restarts or is replaced, or another
-// command that serves will start one.
-func (s *Server) HasSuccessor() bool {
-	s.stays.mu.Lock()
-	defer s.stays.mu.Unlock()
-	goesOn := func(req *StayRequest) bool { return !req.isOwn && (req.Shares || req.PassesOn) }
-	return s.Tasks.IsReplaced() || s.stays.end.Replaced || (!s.stays.end.Quit && slices.ContainsFunc(s.stays.open, goesOn))
-}
-
-// servesShares reports whether other peers can download the shares now.
-func (s *Server) servesShares() bool {
-	return s.cfg.Service >= api.ServiceServing && !s.cfg.Library.SharesPaused()
 }
 
 // streamStayEvents sends the events of POST /stay until ctx ends.
@@ -303,8 +193,8 @@ func (s *Server) streamStayEvents(ctx context.Context, req *StayRequest, out *ap
 		})
 	}
 
-	for range retry.OnChange(ctx, s.stays.changed.Next) {
-		out.Send(&Staying{Sharers: s.stays.countOpen(isSharing), Nearby: req.Nearby})
+	for range retry.OnChange(ctx, s.Stays.changed.Next) {
+		out.Send(&Staying{Sharers: s.Stays.countOpen(isSharing), Nearby: req.Nearby})
 	}
 }
 
@@ -327,7 +217,7 @@ func (s *Server) newReachReporter(command string, out *api.Stream) func() {
 		now := s.cfg.Library.ReachOf(share.Share{Term: AddTerms{Command: command}.term()})
 		if now != last {
 			last = now
-			s.recordReach(command, now)
+			s.Stays.recordReach(command, now)
 			out.Send(&offers.Reach{Reach: now})
 		}
 	}
@@ -348,11 +238,11 @@ func (s *Server) newEmptiedReporter(out *api.Stream) func() {
 
 // newUploadsReporter returns a function that sends the event Uploads, unless nothing has moved since its last call.
 func (s *Server) newUploadsReporter(out *api.Stream) func() {
-	_, reported := s.uploadsEndedAfter(0)
+	_, reported := s.Stays.uploadsEndedAfter(0)
 	wasRunning := false
 	return func() {
 		var ended []share.Upload
-		ended, reported = s.uploadsEndedAfter(reported)
+		ended, reported = s.Stays.uploadsEndedAfter(reported)
 		running, _ := s.cfg.Library.Uploads() // if the catalog can't be read, the peer stops and reports that
 		if len(ended)+len(running) > 0 || wasRunning {
 			out.Send(&Uploads{Ended: s.describeUploads(ended), Running: s.describeUploads(running)})
@@ -378,18 +268,6 @@ func (s *Server) newCrowdsReporter(out *api.Stream) func() {
 			out.Send(&Crowds{now})
 		}
 	}
-}
-
-// uploadsEndedAfter returns the uploads that have ended after the first skip ones, and how many have ended in all.
-func (s *Server) uploadsEndedAfter(skip int) (ended []share.Upload, count int) {
-	st := &s.stays
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	news, _ := s.cfg.Library.EndedUploads() // as in newUploadsReporter
-	st.ended = append(st.ended, news...)
-	st.count += len(news)
-	st.ended = st.ended[max(0, len(st.ended)-endedKept):]
-	return slices.Clone(st.ended[max(0, len(st.ended)-(st.count-skip)):]), st.count
 }
 
 func (s *Server) describeUploads(list []share.Upload) (all []PeerUpload) {

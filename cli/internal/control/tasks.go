@@ -154,10 +154,10 @@ func (s *Server) serveReplaceRequest(_ *http.Request, req ReplaceRequest) (api.E
 		return &Replaced{}, nil // this peer can do it itself
 	}
 
-	commands := s.stays.listAddingCommands()
+	commands := s.Stays.listAddingCommands()
 	return s.Tasks.stopIfTasksCanMove(func() {
 		if req.Stays {
-			s.handOverShares(commands)
+			s.Stays.handOverShares(commands)
 		}
 	}), nil
 }

@@ -182,13 +182,3 @@ func (s *Server) continueArea(t checkedTerms, old share.Share, path string, scop
 	}
 	return area, nil
 }
-
-// recordReach must be called before the user of a command is told how far its shares reach.
-func (s *Server) recordReach(command string, reach share.LinkReach) {
-	if reach != share.LinkAnywhere {
-		return
-	}
-	if err := s.cfg.Library.RecordFarReach(command); err != nil {
-		s.cfg.Log.Warn("a daemon will resume these shares only on the local network", "err", err)
-	}
-}
