@@ -244,6 +244,7 @@ func newServer(cfg Config) *Server {
 
 	s.routes = slices.Concat(
 		s.Listeners.routes(),
+		newStopServer(cfg, s.Listeners, s.Tasks, s.Stays).routes(),
 	)
 	return s
 }
@@ -348,8 +349,6 @@ func (s *Server) routeTable(ctx context.Context, g *errgroup.Group) []api.Route 
 		api.On("GET", pathSettings, api.Objects(s.readSettings)),
 		api.On("POST", pathSettings, api.Answers(s.changeSettings)),
 		api.On("POST", pathNetwork, api.Answers(s.joinNetwork)),
-		api.On("POST", pathRestart, api.Answers(s.restartDaemon)),
-		api.On("POST", pathQuit, api.Answers(s.quitDaemon)),
 		api.On("GET", pathAnswers, api.Objects(s.getAnswers)),
 		api.On("GET", pathFolders, api.Objects(s.browseFolder)),
 		api.On("POST", pathFolders+"/elsewhere", api.Answers(s.saveElsewhere)),
@@ -357,7 +356,6 @@ func (s *Server) routeTable(ctx context.Context, g *errgroup.Group) []api.Route 
 		api.On("POST", pathShow, api.Answers(s.showInFileManager)),
 		api.On("GET", pathDevice, api.Objects(s.describeDevice)),
 		api.On("GET", pathDevice+"/shares", api.Objects(s.listDeviceShares)),
-		api.On("POST", pathReplace, api.Answers(s.serveReplaceRequest)),
 		api.On("POST", pathStay, api.Runs(s.serveStayRequest)),
 		api.On("GET", pathConfig, api.Lists(s.listConfig)).Listing("settings", ""),
 		api.On("POST", pathVerify, api.Runs(s.verifyAndRepair)).Listing("verified", "verified"),

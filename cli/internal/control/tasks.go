@@ -132,32 +132,3 @@ func (t *Tasks) Hold(ctx context.Context, what string) (_ context.Context, end f
 
 // IsReplaced reports whether another peer of the same data directory replaces this one.
 func (t *Tasks) IsReplaced() bool { return t.running.Err() != nil }
-
-// ReplaceRequest is the body of POST /replace. A command sends it if it needs a peer that can do more than the running
-// one, which another command has started for itself.
-type ReplaceRequest struct {
-	Service api.Service `json:"service"`         // what the new peer will do
-	Stays   bool        `json:"stays,omitempty"` // true: the new peer runs until it is stopped
-}
-
-// Replaced reports whether the running peer stops now, so that the sender of the request can start another one.
-type Replaced struct {
-	Replaced bool   `json:"replaced"`
-	Busy     string `json:"busy,omitempty"` // what the peer has to finish first, for example "sending photo.jpg"
-}
-
-func (*Replaced) Event() string { return "replaced" }
-
-// serveReplaceRequest answers POST /replace.
-func (s *Server) serveReplaceRequest(_ *http.Request, req ReplaceRequest) (api.Event, error) {
-	if !s.cfg.Temporary || req.Service < s.cfg.Service || (req.Service == s.cfg.Service && !req.Stays) {
-		return &Replaced{}, nil // this peer can do it itself
-	}
-
-	commands := s.Stays.listAddingCommands()
-	return s.Tasks.stopIfTasksCanMove(func() {
-		if req.Stays {
-			s.Stays.handOverShares(commands)
-		}
-	}), nil
-}
