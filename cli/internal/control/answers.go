@@ -2,7 +2,6 @@ package control
 
 import (
 	"net/http"
-	"time"
 
 	"github.com/p2pshare/p2pshare/cli/internal/control/finding"
 	"github.com/p2pshare/p2pshare/node"
@@ -65,13 +64,10 @@ const (
 	DiskUnknown DiskState = "unknown" // the disk is not mounted, or does not report its space
 )
 
-// connectTime is how long a peer may need to find the servers of a DHT, and a relay.
-const connectTime = time.Minute
-
 // getAnswers answers GET /answers. It only puts findings, and the reach that the node has judged, into other words.
 func (s *Server) getAnswers(r *http.Request) (*Answers, error) {
 	since := s.testLAN(r.Context())
-	isConnecting := time.Since(*s.joined.Load()) < connectTime
+	isConnecting := s.connections.isConnecting()
 	disk := s.health.ExamineDownloadsDisk()
 	return &Answers{
 		Nearby:    newNearbyAnswer(s.health.ExamineNearby(since), len(s.cfg.Node.Neighbors())),

@@ -67,7 +67,7 @@ func (s *Server) switchIPFS(r *http.Request, req IPFSRequest) (_ api.Event, err 
 		use = s.cfg.Library.UseIPFS
 	}
 	if req.Now {
-		if err := s.joinIPFS(r.Context(), use); err != nil {
+		if err := s.connections.joinIPFS(r.Context(), use); err != nil {
 			return nil, err
 		}
 	}

@@ -160,24 +160,24 @@ type Server struct {
 	Tasks     *Tasks
 	Stays     *Stays
 
-	cfg      Config
-	started  time.Time
-	folder   *folder.Folder
-	links    *links.Server
-	groups   *groups.Server
-	health   health.Peer
-	findings *metrics.Findings
-	offers   *offers.Server
-	jobs     *jobs.Server
-	routes   []api.Route  // the operations of the parts in this package
-	blocks   chans.Bell   // rings when the user blocks or unblocks a peer or a content ID
-	watchers atomic.Int32 // number of clients of GET /events
-	limiting sync.Mutex   // held while limits, settings or the last audience change
-	devices  sync.Mutex   // held while the words of a device are computed, which needs 16 MiB, and while labels are saved
+	cfg         Config
+	started     time.Time
+	folder      *folder.Folder
+	links       *links.Server
+	groups      *groups.Server
+	health      health.Peer
+	findings    *metrics.Findings
+	offers      *offers.Server
+	jobs        *jobs.Server
+	connections *connectionServer
+	routes      []api.Route  // the operations of the parts in this package
+	blocks      chans.Bell   // rings when the user blocks or unblocks a peer or a content ID
+	watchers    atomic.Int32 // number of clients of GET /events
+	limiting    sync.Mutex   // held while limits, settings or the last audience change
+	devices     sync.Mutex   // held while the words of a device are computed, which needs 16 MiB, and while labels are saved
 
-	language atomic.Pointer[string]    // see Config.Language
-	alias    atomic.Pointer[string]    // replaces cfg.Alias; nil until the user renames this peer
-	joined   atomic.Pointer[time.Time] // when this peer started, or joined the public IPFS network later
+	language atomic.Pointer[string] // see Config.Language
+	alias    atomic.Pointer[string] // replaces cfg.Alias; nil until the user renames this peer
 
 	settingsSaved atomic.Int64 // how often; the event "choices" reports it
 
@@ -219,16 +219,16 @@ func newServer(cfg Config) *Server {
 	s.folder = folder.New(cfg.Folder, cfg.Library, cfg.Log)
 	s.setDownloadFolder(cfg.Folder)
 	s.language.Store(&cfg.Language)
-	s.joined.Store(&s.started)
 	s.findings = metrics.NewFindings(s.listFindingsForMetrics, cfg.Coord)
 
 	s.Listeners = newListeners(cfg)
 	s.Tasks = newTasks(cfg)
 	s.Stays = newStays(cfg, s.Tasks)
+	s.connections = newConnectionServer(cfg, s.started)
 
 	s.links = links.New(links.Config{Contents: s.gatewayConfig(), Alias: s.readAlias, Home: cfg.Home, WebPage: cfg.WebPage, Folder: s.folder,
 		Machine: cfg.Machine, Log: cfg.Log, Explain: s.explainSearchError})
-	s.offers = offers.New(offers.Config{Node: cfg.Node, Library: cfg.Library, Folder: s.folder, Links: s.links, Peers: cfg.Peers, EnterNetwork: s.dialPeersAndAwaitDHT, DialPeers: s.dialPeers, Self: cfg.Node.ID(),
+	s.offers = offers.New(offers.Config{Node: cfg.Node, Library: cfg.Library, Folder: s.folder, Links: s.links, Peers: cfg.Peers, EnterNetwork: s.connections.dialPeersAndAwaitDHT, DialPeers: s.connections.dialPeers, Self: cfg.Node.ID(),
 		Flags:       s.flagsToFindThisPeer,
 		TestNetwork: s.testNetwork, Obstacles: s.listCodeObstacles, AddLANHint: s.addLANHint,
 		Members:     func(ctx context.Context) []peer.ID { return groups.OtherMembers(ctx, cfg.Node.ID(), cfg.Coord) },
@@ -245,6 +245,7 @@ func newServer(cfg Config) *Server {
 	s.routes = slices.Concat(
 		s.Listeners.routes(),
 		newStopServer(cfg, s.Listeners, s.Tasks, s.Stays).routes(),
+		s.connections.routes(),
 	)
 	return s
 }
@@ -363,7 +364,6 @@ func (s *Server) routeTable(ctx context.Context, g *errgroup.Group) []api.Route 
 		api.On("GET", pathEntries, api.Streams(s.listEntries)).Listing("entries", ""),
 		api.On("GET", pathFind, api.Streams(s.findShares)).Listing("hits", ""),
 		api.On("POST", pathTyped, api.Answers(judgeTyped)),
-		api.On("GET", pathPeers, api.Lists(s.listPeers)).Listing("peers", ""),
 		api.On("GET", pathNeighbors, api.Streams(s.listNeighbors)).Listing("neighbors", ""),
 		api.On("POST", pathNeighbors+"/probe", api.Runs(s.probeNeighbors)).Listing("neighbors", ""),
 		api.On("GET", pathDoctor, api.Lists(s.runDoctor)).Listing("findings", ""),

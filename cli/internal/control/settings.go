@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/p2pshare/p2pshare/cli/internal/control/access"
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
@@ -186,7 +185,7 @@ func (s *Server) changeSettings(r *http.Request, req SettingsRequest) (api.Event
 		s.cfg.Node.UseMainline()
 	}
 	if req.startsIPFS() {
-		if err := s.joinIPFS(r.Context(), s.cfg.Library.UseIPFS); err != nil {
+		if err := s.connections.joinIPFS(r.Context(), s.cfg.Library.UseIPFS); err != nil {
 			return nil, err
 		}
 	}
@@ -262,18 +261,6 @@ func (s *Server) setDownloadFolder(dir string) {
 func (r SettingsRequest) startsMainline() bool { return r.Internet != nil && *r.Internet }
 
 func (r SettingsRequest) startsIPFS() bool { return (r.IPFS != nil && *r.IPFS) || r.startsMainline() }
-
-// joinIPFS calls use, which makes the node a client of the public IPFS network.
-func (s *Server) joinIPFS(ctx context.Context, use func(context.Context) error) error {
-	if !s.cfg.Node.HasIPFS() {
-		s.joined.Store(new(time.Now()))
-	}
-	err := use(ctx)
-	if errors.Is(err, node.ErrNoDHT) {
-		return errNoDHT
-	}
-	return err
-}
 
 var errNoDHT = fault.Errorf(fault.Refused, "this device searches no DHT, so it can't use the public IPFS network").
 	WithHint("start it without no_dht").WithKey("doctor.dht_off", nil)

@@ -1,10 +1,8 @@
 package control
 
 import (
-	"context"
 	"net/http"
 	"os"
-	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -28,20 +26,6 @@ type Ready struct {
 }
 
 func (*Ready) Event() string { return "ready" }
-
-// Conn is one line of GET /peers: a connection to another peer.
-type Conn struct {
-	Peer    peer.ID   `json:"peer"`
-	Addr    string    `json:"addr"`    // address of the other peer
-	Via     node.Via  `json:"via"`     // kind of connection
-	Inbound bool      `json:"inbound"` // true: the other peer has opened the connection
-	Agent   string    `json:"agent"`   // name and version of the other peer's program; untrusted text: escape it before showing
-	Streams int       `json:"streams"` // number of open streams in the connection
-	Opened  time.Time `json:"opened"`  // time at which the connection was opened
-
-	Mismatch string `json:"mismatch,omitempty"` // why the other peer is not in the same network, for example "has another network key"
-	Relay    bool   `json:"relay,omitempty"`    // true: the other peer is a bootstrap peer, or another relay
-}
 
 // Status is the answer of GET /status.
 type Status struct {
@@ -111,9 +95,6 @@ type Status struct {
 	// groups=true. Left out: there is none.
 	Findings []Finding `json:"findings,omitempty"`
 }
-
-// waitMax limits how long dialPeersAndAwaitDHT waits.
-const waitMax = 5 * time.Second
 
 // FullAddrs returns the addresses of a peer with /p2p/ID, as other peers need them. The result is never nil.
 func FullAddrs(p peer.AddrInfo) []string {
@@ -229,37 +210,4 @@ func (s *Server) storageUsage() (Kept, error) {
 		k.StoreMax = s.cfg.Coord.Capacity()
 	}
 	return k, err
-}
-
-// dialPeersAndAwaitDHT waits until this peer is connected to the configured peers and to the DHT, as far as possible.
-// It is for peers that have just started.
-func (s *Server) dialPeersAndAwaitDHT(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, waitMax)
-	defer cancel()
-	var wg sync.WaitGroup
-	wg.Go(func() { s.dialPeers(ctx, s.cfg.Peers) })
-	s.cfg.Node.WaitDHT(ctx)
-	wg.Wait()
-}
-
-// dialPeers connects to peers, and waits at most for waitMax.
-func (s *Server) dialPeers(ctx context.Context, peers []peer.AddrInfo) {
-	ctx, cancel := context.WithTimeout(ctx, waitMax)
-	defer cancel()
-	var wg sync.WaitGroup
-	for _, p := range peers {
-		wg.Go(func() { s.cfg.Node.Connect(ctx, p) }) // the callers see by the connections whether it was successful
-	}
-	wg.Wait()
-}
-
-func (s *Server) listPeers(r *http.Request) (lines []*Conn, _ error) {
-	if api.QueryFlag(r, "wait") {
-		s.dialPeersAndAwaitDHT(r.Context())
-	}
-	for _, c := range s.cfg.Node.Conns() {
-		lines = append(lines, &Conn{Peer: c.Peer, Addr: c.Addr.String(), Via: c.Via, Inbound: c.Inbound,
-			Agent: c.UserAgent, Streams: c.Streams, Opened: c.Opened.UTC(), Mismatch: string(c.Mismatch), Relay: c.IsRelay})
-	}
-	return lines, nil
 }

@@ -131,7 +131,7 @@ func (s *Server) serveStayRequest(r *http.Request, req StayRequest, out *api.Str
 		if req.Shares {
 			use = s.cfg.Library.UseIPFS
 		}
-		if err := s.joinIPFS(ctx, use); err != nil {
+		if err := s.connections.joinIPFS(ctx, use); err != nil {
 			return nil, err
 		}
 	}
