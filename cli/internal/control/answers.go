@@ -65,13 +65,13 @@ const (
 )
 
 // getAnswers answers GET /answers. It only puts findings, and the reach that the node has judged, into other words.
-func (s *Server) getAnswers(r *http.Request) (*Answers, error) {
-	since := s.testLAN(r.Context())
-	isConnecting := s.connections.isConnecting()
-	disk := s.health.ExamineDownloadsDisk()
+func (c *reachChecker) getAnswers(r *http.Request) (*Answers, error) {
+	since := c.testLAN(r.Context())
+	isConnecting := c.isConnecting()
+	disk := c.health.ExamineDownloadsDisk()
 	return &Answers{
-		Nearby:    newNearbyAnswer(s.health.ExamineNearby(since), len(s.cfg.Node.Neighbors())),
-		Elsewhere: newElsewhereAnswer(s.cfg.Node.FarReach().Way, isConnecting),
+		Nearby:    newNearbyAnswer(c.health.ExamineNearby(since), len(c.node.Neighbors())),
+		Elsewhere: newElsewhereAnswer(c.node.FarReach().Way, isConnecting),
 		Disk:      DiskAnswer{newDiskState(disk.Finding), disk.Free, disk.Path},
 	}, nil
 }

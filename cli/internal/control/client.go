@@ -18,7 +18,9 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/internal/control/access"
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
+	"github.com/p2pshare/p2pshare/cli/internal/control/folder"
 	"github.com/p2pshare/p2pshare/cli/internal/control/groups"
+	"github.com/p2pshare/p2pshare/cli/internal/control/health"
 	"github.com/p2pshare/p2pshare/cli/internal/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/internal/control/links"
 	"github.com/p2pshare/p2pshare/cli/internal/control/offers"
@@ -222,6 +224,18 @@ func (c *Client) Survey(ctx context.Context, group string) (groups.GroupSurvey, 
 		return line, err
 	}
 	return groups.GroupSurvey{}, fault.ErrGone
+}
+
+func newHealthChecks(cfg Config, downloads *folder.Folder) *health.Peer {
+	return &health.Peer{
+		Home:      cfg.Home,
+		Node:      cfg.Node,
+		Library:   cfg.Library,
+		Coord:     cfg.Coord,
+		Sealed:    cfg.Sealed,
+		IsDaemon:  cfg.Service >= api.ServiceServing,
+		Downloads: downloads.Path,
+	}
 }
 
 // Groups returns the status of the groups that the peer is in or follows, or only of the given group.

@@ -124,7 +124,7 @@ func (s *Server) explainNoHits(ctx context.Context, typed string, err error) *fa
 	if errors.Is(err, report.ErrOnlyLocal) {
 		e = e.AddHint(fault.OtherNetworksRemedy)
 	}
-	return s.addLANHint(err, e)
+	return s.reach.addLANHint(err, e)
 }
 
 // Find searches for shares by words. During the search, it calls on(e) for each *Found, *Progress, *Note and

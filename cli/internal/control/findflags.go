@@ -14,49 +14,49 @@ import (
 
 // flagsToFindThisPeer returns the flags of p2pshare with which a peer with default settings finds this one by a code.
 // They name every server, because any of them may be off when the code is used.
-func (s *Server) flagsToFindThisPeer() (flags []string) {
-	n := s.cfg.Node
+func (c *reachChecker) flagsToFindThisPeer() (flags []string) {
+	n := c.node
 	if n.HasMainline() {
-		flags = slices.Concat([]string{"--internet"}, repeatFlag("--ipfs-peer", s.cfg.IPFSPeers), repeatFlag("--mainline-nodes", s.cfg.MainlineNodes))
+		flags = slices.Concat([]string{"--internet"}, repeatFlag("--ipfs-peer", c.ipfsPeers), repeatFlag("--mainline-nodes", c.mainlineNodes))
 	} else if n.HasIPFS() {
-		flags = append([]string{"--ipfs"}, repeatFlag("--ipfs-peer", s.cfg.IPFSPeers)...)
+		flags = append([]string{"--ipfs"}, repeatFlag("--ipfs-peer", c.ipfsPeers)...)
 	}
 	if n.HasDHT() {
-		flags = append(flags, repeatFlag("--bootstrap", slices.Concat(s.cfg.Bootstrap, s.publicAddrsOfNearServers()))...)
+		flags = append(flags, repeatFlag("--bootstrap", slices.Concat(c.bootstrap, c.publicAddrsOfNearServers()))...)
 	}
 	if !n.FarReach().ByCode {
-		flags = append(flags, s.flagsForNeighbors()...)
+		flags = append(flags, c.flagsForNeighbors()...)
 	}
 	return flags
 }
 
 // flagsToFindShare is flagsToFindThisPeer for the name of a share. It names no server for a share that stays on this network.
-func (s *Server) flagsToFindShare(sh share.Share) []string {
+func (c *reachChecker) flagsToFindShare(sh share.Share) []string {
 	if sh.Scope.LANOnly || !sh.Area.IsZero() {
-		return s.flagsForNeighbors()
+		return c.flagsForNeighbors()
 	}
-	return s.flagsToFindThisPeer()
+	return c.flagsToFindThisPeer()
 }
 
-func (s *Server) flagsForNeighbors() []string {
-	if s.cfg.Node.LANStatus().Port == node.LANPortDefault {
+func (c *reachChecker) flagsForNeighbors() []string {
+	if c.node.LANStatus().Port == node.LANPortDefault {
 		return nil
 	}
-	return repeatFlag("--peer", s.addrForNeighbors()) // unlike --lan-port, --peer also works beside a daemon
+	return repeatFlag("--peer", c.addrForNeighbors()) // unlike --lan-port, --peer also works beside a daemon
 }
 
 // publicAddrsOfNearServers returns HOST:PORT for the relays that this peer reaches at a private address, and others at a
 // public one.
-func (s *Server) publicAddrsOfNearServers() (public []string) {
-	for _, a := range s.cfg.Node.LinkAddrs() {
+func (c *reachChecker) publicAddrsOfNearServers() (public []string) {
+	for _, a := range c.node.LinkAddrs() {
 		id, _ := a.ValueForProtocol(ma.P_P2P)
 		relay, err := peer.Decode(id)
 		if err != nil || a[1].Code() != ma.P_TCP || !manet.IsPublicAddr(a) {
 			continue
 		}
 		hostPort := net.JoinHostPort(a[0].Value(), a[1].Value())
-		dialed, isConnected := node.IPOf(s.cfg.Node.AddrOf(relay))
-		if isConnected && !node.IsPublic(dialed) && !slices.Contains(s.cfg.Bootstrap, hostPort) {
+		dialed, isConnected := node.IPOf(c.node.AddrOf(relay))
+		if isConnected && !node.IsPublic(dialed) && !slices.Contains(c.bootstrap, hostPort) {
 			public = append(public, hostPort)
 		}
 	}
@@ -71,8 +71,8 @@ func repeatFlag(flag string, values []string) (flags []string) {
 }
 
 // addrForNeighbors returns one value of --peer for other machines on the local network, or none if they can't connect.
-func (s *Server) addrForNeighbors() []string {
-	addrs := slices.DeleteFunc(health.WithoutRelayAddrs(s.cfg.Node.LinkAddrs()), manet.IsIPLoopback)
+func (c *reachChecker) addrForNeighbors() []string {
+	addrs := slices.DeleteFunc(health.WithoutRelayAddrs(c.node.LinkAddrs()), manet.IsIPLoopback)
 	if len(addrs) == 0 {
 		return nil
 	}
@@ -87,5 +87,5 @@ func (s *Server) addrForNeighbors() []string {
 			return []string{hostPort}
 		}
 	}
-	return []string{addrs[0].String() + "/p2p/" + s.cfg.Node.ID().String()}
+	return []string{addrs[0].String() + "/p2p/" + c.node.ID().String()}
 }

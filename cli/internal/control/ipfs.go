@@ -2,44 +2,9 @@ package control
 
 import (
 	"net/http"
-	"os"
-	"path/filepath"
-	"slices"
 
-	ma "github.com/multiformats/go-multiaddr"
-	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
-	"github.com/p2pshare/p2pshare/cli/internal/control/health"
-	"github.com/p2pshare/p2pshare/node"
-	"github.com/p2pshare/p2pshare/node/kit/osfile"
 )
-
-// ipfsTold is an empty file in the data directory. It exists once the user has been told about other
-// networks.
-const ipfsTold = "ipfs-told"
-
-// hasNoWayOut reports whether nothing is configured that leads beyond the local network.
-func (s *Server) hasNoWayOut() bool {
-	n := s.cfg.Node
-	return !n.HasIPFS() && n.BootstrapPeers() == 0 && n.Role() != node.RoleHelper
-}
-
-// claimOneTimeLANAdvice returns the given advice if this peer has no connection beyond the local network, and otherwise
-// "". Advice is given only once for each data directory, which the file ipfsTold records. A user who has
-// disabled the DHT gets none.
-func (s *Server) claimOneTimeLANAdvice(advice string) string {
-	n := s.cfg.Node
-	if !s.hasNoWayOut() || !n.HasDHT() || n.InClosedNetwork() || health.PublicIP(n.Addrs()) != "" ||
-		!slices.ContainsFunc(n.Addrs(), func(a ma.Multiaddr) bool { return !manet.IsIPLoopback(a) }) {
-		return ""
-	}
-	f, err := osfile.OpenFile(filepath.Join(s.cfg.Home, ipfsTold), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil { // the user was told before, or the file can't be created and the advice would be repeated forever
-		return ""
-	}
-	f.Close()
-	return advice
-}
 
 // IPFSRequest is the body of POST /ipfs.
 type IPFSRequest struct {

@@ -218,13 +218,13 @@ const (
 func (s *Server) explainSearchError(err error) *fault.Error {
 	e := fault.Of(err)
 	if errors.Is(err, report.ErrOnlyLocal) {
-		s.claimOneTimeLANAdvice("") // its hint is about other networks, so add need not repeat that
+		s.reach.claimOneTimeLANAdvice("") // its hint is about other networks, so add need not repeat that
 	}
 
 	switch {
 	case errors.Is(err, share.ErrNotPublished):
 		return e.WithHint("check the spelling, or ask the publisher to share it with you")
-	case errors.Is(err, report.ErrPublisherAbsent) && s.hasNoWayOut() && !s.cfg.Node.InClosedNetwork():
+	case errors.Is(err, report.ErrPublisherAbsent) && s.reach.hasNoWayOut() && !s.cfg.Node.InClosedNetwork():
 		e = e.AddHint(fault.OtherNetworksRemedy)
 	case errors.Is(err, report.ErrOnlyLocal) && !s.cfg.Node.HasLAN():
 		e = e.WithBriefHint("") // it is about the local network
@@ -232,7 +232,7 @@ func (s *Server) explainSearchError(err error) *fault.Error {
 	case e.Kind == fault.KindNotFound && errors.Is(err, share.ErrNotFound):
 		e = e.WithHint("the device that shares it may be offline, or may have stopped sharing it; if you know another source, add it with --peer")
 	}
-	return s.addLANHint(err, e)
+	return s.reach.addLANHint(err, e)
 }
 
 func (s *Server) explainDownloadError(ctx context.Context, what share.What, err error) *fault.Error {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"iter"
 	"net/http"
-	"net/netip"
 	"net/url"
 	"slices"
 	"strconv"
@@ -52,17 +51,6 @@ func (t checkedTerms) chooseArea(scope share.Scope) share.Area {
 		return share.Area{}
 	}
 	return t.here
-}
-
-// formatSubnets returns subnets for Added. It returns none if no other machine can call this peer.
-func (s *Server) formatSubnets(subnets []netip.Prefix) (all []string) {
-	for _, subnet := range subnets {
-		all = append(all, subnet.String())
-	}
-	if all != nil && s.listensOnlyOnLoopback() {
-		return nil
-	}
-	return all
 }
 
 func checkExtension(to share.Extension) error {

@@ -165,10 +165,11 @@ type Server struct {
 	folder      *folder.Folder
 	links       *links.Server
 	groups      *groups.Server
-	health      health.Peer
 	findings    *metrics.Findings
 	offers      *offers.Server
 	jobs        *jobs.Server
+	reach       *reachChecker
+	health      *health.Peer
 	connections *connectionServer
 	routes      []api.Route  // the operations of the parts in this package
 	blocks      chans.Bell   // rings when the user blocks or unblocks a peer or a content ID
@@ -181,7 +182,6 @@ type Server struct {
 
 	settingsSaved atomic.Int64 // how often; the event "choices" reports it
 
-	echoTest echoTest
 }
 
 // Listen opens the listeners. Connections wait until Run is called.
@@ -211,9 +211,6 @@ func Listen(cfg Config) (_ *Server, err error) {
 // newServer builds the parts, each from the ones before it.
 func newServer(cfg Config) *Server {
 	s := &Server{cfg: cfg, started: time.Now()}
-	s.echoTest.running = make(chan struct{}, 1)
-	s.health = health.Peer{Home: cfg.Home, Node: cfg.Node, Library: cfg.Library, Coord: cfg.Coord, Sealed: cfg.Sealed, IsDaemon: cfg.Service >= api.ServiceServing,
-		Downloads: func() string { return s.folder.Path() }}
 	s.groups = groups.New(groups.Config{Home: cfg.Home, Node: cfg.Node, Library: cfg.Library, Coord: cfg.Coord, Sealed: cfg.Sealed, Serves: cfg.Service >= api.ServiceServing, Peers: cfg.Peers,
 		RestoreSealed: cfg.RestoreSealed, Aliases: cfg.Aliases, UserHome: cfg.UserHome})
 	s.folder = folder.New(cfg.Folder, cfg.Library, cfg.Log)
@@ -225,12 +222,14 @@ func newServer(cfg Config) *Server {
 	s.Tasks = newTasks(cfg)
 	s.Stays = newStays(cfg, s.Tasks)
 	s.connections = newConnectionServer(cfg, s.started)
+	s.health = newHealthChecks(cfg, s.folder)
+	s.reach = newReachChecker(cfg, s.health, s.connections.isConnecting)
 
 	s.links = links.New(links.Config{Contents: s.gatewayConfig(), Alias: s.readAlias, Home: cfg.Home, WebPage: cfg.WebPage, Folder: s.folder,
 		Machine: cfg.Machine, Log: cfg.Log, Explain: s.explainSearchError})
 	s.offers = offers.New(offers.Config{Node: cfg.Node, Library: cfg.Library, Folder: s.folder, Links: s.links, Peers: cfg.Peers, EnterNetwork: s.connections.dialPeersAndAwaitDHT, DialPeers: s.connections.dialPeers, Self: cfg.Node.ID(),
-		Flags:       s.flagsToFindThisPeer,
-		TestNetwork: s.testNetwork, Obstacles: s.listCodeObstacles, AddLANHint: s.addLANHint,
+		Flags:       s.reach.flagsToFindThisPeer,
+		TestNetwork: s.reach.testNetwork, Obstacles: s.reach.listCodeObstacles, AddLANHint: s.reach.addLANHint,
 		Members:     func(ctx context.Context) []peer.ID { return groups.OtherMembers(ctx, cfg.Node.ID(), cfg.Coord) },
 		Neighbors:   cfg.Node.Neighbors,
 		SearchesDHT: func() bool { return cfg.Node.DHTPeers()+cfg.Node.IPFSPeers()+cfg.Node.Mainline().Nodes > 0 }, MeetNeighbors: func(ctx context.Context) error {
@@ -246,6 +245,7 @@ func newServer(cfg Config) *Server {
 		s.Listeners.routes(),
 		newStopServer(cfg, s.Listeners, s.Tasks, s.Stays).routes(),
 		s.connections.routes(),
+		s.reach.routes(),
 	)
 	return s
 }
@@ -350,7 +350,6 @@ func (s *Server) routeTable(ctx context.Context, g *errgroup.Group) []api.Route 
 		api.On("GET", pathSettings, api.Objects(s.readSettings)),
 		api.On("POST", pathSettings, api.Answers(s.changeSettings)),
 		api.On("POST", pathNetwork, api.Answers(s.joinNetwork)),
-		api.On("GET", pathAnswers, api.Objects(s.getAnswers)),
 		api.On("GET", pathFolders, api.Objects(s.browseFolder)),
 		api.On("POST", pathFolders+"/elsewhere", api.Answers(s.saveElsewhere)),
 		api.On("GET", pathFile, s.serveLocalFile),

@@ -14,6 +14,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/internal/control/access"
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
+	"github.com/p2pshare/p2pshare/cli/internal/control/folder"
 	"github.com/p2pshare/p2pshare/cli/internal/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/internal/fault"
 	"github.com/p2pshare/p2pshare/node"
@@ -38,6 +39,8 @@ func openOffline(t *testing.T) Config {
 	return Config{Home: home, Node: n, Library: l, Service: api.ServiceHome, Version: "test",
 		Folder: filepath.Join(home, "..", "folder"), Web: testWeb, Log: slog.New(slog.DiscardHandler)}
 }
+
+func newTestFolder(cfg Config) *folder.Folder { return folder.New(cfg.Folder, cfg.Library, cfg.Log) }
 
 // listRoutes returns all operations.
 func listRoutes(t *testing.T) []api.Route {

@@ -210,7 +210,7 @@ func (s *Server) awaitShareLink(ctx context.Context, sh share.Share) (link share
 		return s.cfg.Library.Link(sh), ""
 	}
 	if !sh.Scope.LANOnly {
-		s.testBootstrapPeers(ctx)
+		s.reach.testBootstrapPeers(ctx)
 	}
 	return s.cfg.Library.LinkWhenReachable(ctx, sh)
 }
@@ -227,7 +227,7 @@ func (s *Server) getLink(r *http.Request) (*Linked, error) {
 	sh := shares[0]
 	link, reach := s.awaitShareLink(r.Context(), sh)
 	return &Linked{Name: sh.Name, ID: sh.ID, Link: link.String(), WebLink: s.links.ShareOnPage(sh, ""), Reach: reach,
-		Obstacles: s.findShareObstacles(r.Context(), sh, reach)}, nil
+		Obstacles: s.reach.findShareObstacles(r.Context(), sh, reach)}, nil
 }
 
 const (

@@ -324,7 +324,7 @@ func (s *Server) adviseIfUnreachable(added share.Share, out *api.Stream) {
 		return
 	}
 	if s.Stays.servesShares() {
-		if advice := s.claimOneTimeLANAdvice("only this network can reach it; to go further, see p2pshare help networks"); advice != "" {
+		if advice := s.reach.claimOneTimeLANAdvice("only this network can reach it; to go further, see p2pshare help networks"); advice != "" {
 			out.Note(advice)
 		}
 	}
@@ -341,7 +341,7 @@ func (s *Server) describeAdded(ctx context.Context, sh share.Share, announced sh
 		Kind:             sh.Kind,
 		Size:             sh.Size - sh.LinkedSize,
 		Files:            sh.Files,
-		Flags:            s.flagsToFindShare(sh),
+		Flags:            s.reach.flagsToFindShare(sh),
 		Announced:        announced,
 		Link:             link.String(),
 		Reach:            reach,
@@ -354,11 +354,11 @@ func (s *Server) describeAdded(ctx context.Context, sh share.Share, announced sh
 		EndsWithCommand:  s.cfg.Library.EndsWithCommands(sh),
 		GoesFar:          mayGoFar,
 		ViaBootstrap:     mayGoFar && s.cfg.Node.HasNearBootstrapPeer(),
-		AmbiguousSubnets: s.formatSubnets(share.AmbiguousSubnets(sh.Area)),
-		Tunnels:          s.formatSubnets(s.listIncludedTunnels(sh)),
+		AmbiguousSubnets: s.reach.formatSubnets(share.AmbiguousSubnets(sh.Area)),
+		Tunnels:          s.reach.formatSubnets(s.reach.listIncludedTunnels(sh)),
 		WebLink:          s.links.ShareOnPage(sh, webPage),
 		Problems:         api.ProblemsOf(sh),
-		Obstacles:        s.findShareObstacles(ctx, sh, reach),
+		Obstacles:        s.reach.findShareObstacles(ctx, sh, reach),
 	}
 }
 

@@ -122,7 +122,7 @@ func (s *Server) getStatus(r *http.Request) (*Status, error) {
 		Mainline: s.cfg.Node.HasMainline(), MainlineNodes: s.cfg.Node.Mainline().Nodes, Reach: s.cfg.Library.ReachOfCode(""),
 		Neighbors: len(s.cfg.Node.Neighbors()), Followed: len(followed), Home: s.cfg.Home, Folder: s.folder.Path(),
 		Version: s.cfg.Version, Since: s.started.UTC().Truncate(time.Second), API: s.Listeners.URL()}
-	st.Obstacles = s.listCodeObstacles(st.Reach)
+	st.Obstacles = s.reach.listCodeObstacles(st.Reach)
 	st.ClosedNetwork = s.cfg.Node.InClosedNetwork()
 	st.Places = s.cfg.Node.Places()
 	effort := health.Local

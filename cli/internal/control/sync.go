@@ -96,8 +96,8 @@ func NewSyncedDir(f share.Synced) *SyncedDir {
 func (s *Server) describeSynced(f share.Synced) *SyncedDir {
 	d := NewSyncedDir(f)
 	if f.Code != "" {
-		d.Reach, d.Flags = s.cfg.Library.ReachOfCode(f.Code), s.flagsToFindThisPeer()
-		d.Obstacles = s.listCodeObstacles(d.Reach)
+		d.Reach, d.Flags = s.cfg.Library.ReachOfCode(f.Code), s.reach.flagsToFindThisPeer()
+		d.Obstacles = s.reach.listCodeObstacles(d.Reach)
 	}
 	return d
 }
@@ -156,7 +156,7 @@ func (s *Server) serveSyncRequest(r *http.Request, req SyncRequest, out *api.Str
 		return nil, err
 	}
 	if f.Code != "" {
-		s.testNetwork(r.Context())
+		s.reach.testNetwork(r.Context())
 	}
 	return s.describeSynced(f), nil
 }
