@@ -174,7 +174,7 @@ type Server struct {
 	routes      []api.Route  // the operations of the parts in this package
 	blocks      chans.Bell   // rings when the user blocks or unblocks a peer or a content ID
 	watchers    atomic.Int32 // number of clients of GET /events
-	limiting    sync.Mutex   // held while limits, settings or the last audience change
+	limiting    sync.Mutex   // held while limits or settings change
 	devices     sync.Mutex   // held while the words of a device are computed, which needs 16 MiB, and while labels are saved
 
 	language atomic.Pointer[string] // see Config.Language
@@ -246,6 +246,7 @@ func newServer(cfg Config) *Server {
 		newStopServer(cfg, s.Listeners, s.Tasks, s.Stays).routes(),
 		s.connections.routes(),
 		s.reach.routes(),
+		newLastAudienceServer(cfg.Home).routes(),
 	)
 	return s
 }
@@ -341,8 +342,6 @@ func (s *Server) routeTable(ctx context.Context, g *errgroup.Group) []api.Route 
 		api.On("DELETE", pathShares, api.Runs(s.removeShare)).Listing("removed", "removed"),
 		api.On("POST", pathAround, api.Runs(s.listSharedDirs)).Listing("dirs", ""),
 		api.On("POST", pathAudience, api.Runs(s.changeAudience)),
-		api.On("GET", pathLastAudience, api.Objects(s.getLastAudience)),
-		api.On("POST", pathLastAudience, api.Answers(s.setLastAudience)),
 		api.On("GET", pathReach, api.Objects(s.getReachQuestions)),
 		api.On("POST", pathReach, api.Answers(s.answerReachQuestion)),
 		api.On("POST", pathLimits, api.Answers(s.changeLimits)),

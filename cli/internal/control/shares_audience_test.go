@@ -132,7 +132,7 @@ func TestLastAudienceKeepsTheStricterChoiceOfABrowser(t *testing.T) {
 		{LastAudienceRequest{"everybody", false}, "everybody"},
 	} {
 		answer := must(postAndDecode[LastAudience](t, ann, pathLastAudience, step.req))(t)
-		if stored := must(ann.server.getLastAudience(nil))(t); answer.Choice != step.want || stored.Choice != step.want {
+		if stored := must(newLastAudienceServer(ann.home).getLastAudience(nil))(t); answer.Choice != step.want || stored.Choice != step.want {
 			t.Errorf("after %+v: answered %q, stored %q, want %q", step.req, answer.Choice, stored.Choice, step.want)
 		}
 	}

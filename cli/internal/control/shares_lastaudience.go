@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"slices"
+	"sync"
 
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
 	"github.com/p2pshare/p2pshare/cli/internal/control/health"
@@ -39,32 +40,49 @@ func rankAudience(choice string) int {
 	return slices.Index([]string{"everybody", audienceUnchosen, "lan_only", "by_link", "people"}, choice)
 }
 
-func (s *Server) getLastAudience(*http.Request) (*LastAudience, error) {
+// lastAudienceServer owns the file with the last audience.
+type lastAudienceServer struct {
+	path string
+	mu   sync.Mutex // held while a choice is compared with the file, and saved
+}
+
+func newLastAudienceServer(home string) *lastAudienceServer {
+	return &lastAudienceServer{path: filepath.Join(home, health.LastAudienceFile)}
+}
+
+func (s *lastAudienceServer) routes() []api.Route {
+	return []api.Route{
+		api.On("GET", pathLastAudience, api.Objects(s.getLastAudience)),
+		api.On("POST", pathLastAudience, api.Answers(s.setLastAudience)),
+	}
+}
+
+func (s *lastAudienceServer) getLastAudience(*http.Request) (*LastAudience, error) {
 	return &LastAudience{Choice: cmp.Or(s.loadLastAudience(), audienceDefault)}, nil
 }
 
-func (s *Server) loadLastAudience() string {
-	last, _ := osfile.LoadJSON[LastAudience](filepath.Join(s.cfg.Home, health.LastAudienceFile), api.BodyMax) // status reports a damaged file
+func (s *lastAudienceServer) loadLastAudience() string {
+	last, _ := osfile.LoadJSON[LastAudience](s.path, api.BodyMax) // status reports a damaged file
 	if rankAudience(last.Choice) < 0 {
 		return audienceUnchosen
 	}
 	return last.Choice
 }
 
-func (s *Server) setLastAudience(r *http.Request, req LastAudienceRequest) (api.Event, error) {
+func (s *lastAudienceServer) setLastAudience(r *http.Request, req LastAudienceRequest) (api.Event, error) {
 	if req.Choice == audienceUnchosen || rankAudience(req.Choice) < 0 {
 		return nil, fault.Errorf(fault.Usage, "choice must be people, by_link, lan_only or everybody")
 	}
 
-	s.limiting.Lock()
-	defer s.limiting.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if req.IfStricter && rankAudience(req.Choice) <= rankAudience(s.loadLastAudience()) {
 		return s.getLastAudience(r)
 	}
 
 	last := &LastAudience{Choice: req.Choice}
 	data, _ := json.Marshal(last) // strings always encode
-	if err := osfile.WriteFile(filepath.Join(s.cfg.Home, health.LastAudienceFile), data); err != nil {
+	if err := osfile.WriteFile(s.path, data); err != nil {
 		return nil, err
 	}
 	return last, nil
