@@ -12,11 +12,11 @@ type ChoicesChanged struct {
 	Digest string `json:"digest"` // text that differs after each change
 }
 
-func (s *Server) digestChoices() any {
-	trust, _ := s.cfg.Library.Trust() // GET /names reports an error
-	up, down := s.cfg.Library.Limits()
+func (s *SettingsServer) digestChoices() any {
+	trust, _ := s.library.Trust() // GET /names reports an error
+	up, down := s.library.Limits()
 
 	digest := fnv.New64a()
-	json.NewEncoder(digest).Encode([]any{trust, up, down, s.settingsSaved.Load()})
+	json.NewEncoder(digest).Encode([]any{trust, up, down, s.saves.Load()})
 	return &ChoicesChanged{strconv.FormatUint(digest.Sum64(), 16)}
 }

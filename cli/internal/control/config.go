@@ -20,20 +20,20 @@ type ConfigValue struct {
 }
 
 // listConfig answers GET /config. It adds to Config.Values what has changed since the start.
-func (s *Server) listConfig(*http.Request) (all []*ConfigValue, _ error) {
-	up, down := s.cfg.Library.Limits()
+func (s *SettingsServer) listConfig(*http.Request) (all []*ConfigValue, _ error) {
+	up, down := s.library.Limits()
 	flag := map[bool]string{true: "true"}
 	now := map[string]string{"max_up": strconv.FormatInt(up, 10), "max_down": strconv.FormatInt(down, 10),
-		"folder": s.folder.Path(), "language": *s.language.Load(), "no_activity": flag[!s.cfg.Library.RecordsActivity()], "no_notifications": flag[s.Doors.Muted.Load()]}
-	now["no_serve"] = flag[!s.cfg.Library.SeedsDownloads()]
+		"folder": s.folder.Path(), "language": *s.language.Load(), "no_activity": flag[!s.library.RecordsActivity()], "no_notifications": flag[s.muted.Load()]}
+	now["no_serve"] = flag[!s.library.SeedsDownloads()]
 	if renamed := s.alias.Load(); renamed != nil {
 		now["alias"] = *renamed
 	}
-	for _, v := range s.cfg.Values {
+	for _, v := range s.startValues {
 		if text, changes := now[v.Key]; changes {
 			v.Values = slices.DeleteFunc([]string{text}, func(text string) bool { return text == "" || text == "0" })
 		}
-		if v.Key == "ipfs" || (v.Key == "internet" && s.cfg.Node.WantsMainline()) {
+		if v.Key == "ipfs" || (v.Key == "internet" && s.node.WantsMainline()) {
 			s.updateIPFSValue(&v)
 		}
 		all = append(all, &v)
@@ -43,13 +43,13 @@ func (s *Server) listConfig(*http.Request) (all []*ConfigValue, _ error) {
 
 // updateIPFSValue sets the setting ipfs to true if it was switched on after the start. It does not count that the peer has
 // joined the IPFS network only to send or download something, because the shares are then not announced there.
-func (s *Server) updateIPFSValue(v *ConfigValue) {
+func (s *SettingsServer) updateIPFSValue(v *ConfigValue) {
 	switch {
-	case !s.cfg.Temporary && s.cfg.Library.SharesInIPFS() && v.From == "default":
+	case !s.temporary && s.library.SharesInIPFS() && v.From == "default":
 		v.Values, v.From = []string{"true"}, "config.toml" // POST /ipfs and POST /settings have saved it there
-	case !s.cfg.Temporary && s.cfg.Library.SharesInIPFS():
+	case !s.temporary && s.library.SharesInIPFS():
 		v.Values = []string{"true"}
-	case s.Stays.countOpen(func(req *StayRequest) bool { return req.IPFS }) > 0 && v.From != "config.toml":
+	case s.stays.countOpen(func(req *StayRequest) bool { return req.IPFS }) > 0 && v.From != "config.toml":
 		v.Values = []string{"true"}
 		v.From = "flag --ipfs"
 		v.Needed = true

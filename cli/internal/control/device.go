@@ -51,7 +51,7 @@ func (s *Server) describeDevice(r *http.Request) (*Device, error) {
 // findNeighborAlias returns the name that a peer gives itself on the local network, or its last known one, or "".
 func (s *Server) findNeighborAlias(p peer.ID) string {
 	if p == s.cfg.Node.ID() {
-		return s.readAlias()
+		return s.Settings.readAlias()
 	}
 	for _, n := range s.cfg.Node.Neighbors() {
 		if n.ID == p {

@@ -71,7 +71,7 @@ func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) {
 	}
 	every(transfersEvery, api.Changed(out, "transfers", s.jobs.Moving))
 	every(sharesEvery, api.Changed(out, "shares", func() any { return &SharesChanged{s.cfg.Library.Revision()} }))
-	every(choicesEvery, api.Changed(out, "choices", s.digestChoices))
+	every(choicesEvery, api.Changed(out, "choices", s.Settings.digestChoices))
 	for _, tell := range s.groups.Followers(ctx, out) {
 		every(groupsEvery, tell)
 	}

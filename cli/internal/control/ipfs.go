@@ -26,10 +26,10 @@ type IPFSSwitch struct {
 func (*IPFSSwitch) Event() string { return "ipfs" }
 
 // switchIPFS answers POST /ipfs.
-func (s *Server) switchIPFS(r *http.Request, req IPFSRequest) (_ api.Event, err error) {
-	use := s.cfg.Node.UseIPFS
+func (s *SettingsServer) switchIPFS(r *http.Request, req IPFSRequest) (_ api.Event, err error) {
+	use := s.node.UseIPFS
 	if req.On != nil && *req.On {
-		use = s.cfg.Library.UseIPFS
+		use = s.library.UseIPFS
 	}
 	if req.Now {
 		if err := s.connections.joinIPFS(r.Context(), use); err != nil {
@@ -37,20 +37,20 @@ func (s *Server) switchIPFS(r *http.Request, req IPFSRequest) (_ api.Event, err 
 		}
 	}
 	if req.Now && req.Mainline {
-		s.cfg.Node.UseMainline()
+		s.node.UseMainline()
 	}
-	answer := &IPFSSwitch{On: s.cfg.Node.HasIPFS()}
-	answer.Ask = s.cfg.AskIPFS && !answer.On
+	answer := &IPFSSwitch{On: s.node.HasIPFS()}
+	answer.Ask = s.askIPFS && !answer.On
 	answer.Next = answer.On
-	if s.cfg.SwitchIPFS != nil {
-		s.limiting.Lock()
-		defer s.limiting.Unlock()
-		defer s.settingsSaved.Add(1)
-		if req.Mainline && req.On != nil && s.cfg.SaveInternet != nil {
+	if s.saveIPFS != nil {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		defer s.saves.Add(1)
+		if req.Mainline && req.On != nil && s.saveInternet != nil {
 			answer.Next = *req.On
-			return answer, s.cfg.SaveInternet(*req.On)
+			return answer, s.saveInternet(*req.On)
 		}
-		answer.Next, err = s.cfg.SwitchIPFS(req.On)
+		answer.Next, err = s.saveIPFS(req.On)
 	} else if req.On != nil {
 		return nil, errNoSettings
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
 	"github.com/p2pshare/p2pshare/cli/internal/fault"
+	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -38,22 +39,22 @@ type Kept struct {
 }
 
 // changeLimits answers POST /limits.
-func (s *Server) changeLimits(_ *http.Request, req LimitsRequest) (api.Event, error) {
+func (s *SettingsServer) changeLimits(_ *http.Request, req LimitsRequest) (api.Event, error) {
 	if err := checkRateLimits(req.MaxUp, req.MaxDown); err != nil {
 		return nil, err
 	}
 	if n := req.CacheMax; n != nil && *n != 0 && *n < share.CacheMaxMin {
 		return nil, fault.Errorf(fault.Usage, "the cache size of %d bytes is too small: use at least %d bytes, or 0 for the default", *n, share.CacheMaxMin)
 	}
-	s.limiting.Lock()
-	defer s.limiting.Unlock()
-	up, down := s.cfg.Library.Limits()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	up, down := s.library.Limits()
 	up, down = *cmp.Or(req.MaxUp, &up), *cmp.Or(req.MaxDown, &down)
-	s.cfg.Library.SetLimits(up, down)
+	s.library.SetLimits(up, down)
 	if req.CacheMax != nil {
-		s.cfg.Library.SetCacheMax(*req.CacheMax)
+		s.library.SetCacheMax(*req.CacheMax)
 	}
-	kept, err := s.storageUsage()
+	kept, err := measureStorage(s.library, s.coord)
 	return &Limits{MaxUp: up, MaxDown: down, CacheMax: kept.CacheMax, StoreMax: kept.StoreMax}, err
 }
 
@@ -71,4 +72,18 @@ func checkRateLimits(rates ...*int64) error {
 		}
 	}
 	return nil
+}
+
+// measureStorage returns the disk space of the replicas and the cache. c may be nil.
+func measureStorage(library *share.Library, c *coord.Coord) (Kept, error) {
+	cache, err := library.CacheUsage()
+	store := library.Usage()
+	k := Kept{Store: store.Used, Cache: cache.Used, CacheMax: cache.Max}
+	if store.NotMounted != nil {
+		k.StoreProblem = fault.Of(store.NotMounted).Message
+	}
+	if c != nil {
+		k.StoreMax = c.Capacity()
+	}
+	return k, err
 }

@@ -51,17 +51,17 @@ type JoinAttempt struct {
 }
 
 // joinNetwork answers POST /network.
-func (s *Server) joinNetwork(r *http.Request, req JoinRequest) (api.Event, error) {
-	if s.cfg.TryNetwork == nil {
+func (s *SettingsServer) joinNetwork(r *http.Request, req JoinRequest) (api.Event, error) {
+	if s.tryNetwork == nil {
 		return nil, errNoSettings
 	}
-	attempt, err := s.cfg.TryNetwork(r.Context(), req.Line)
+	attempt, err := s.tryNetwork(r.Context(), req.Line)
 	if err != nil {
 		return nil, err
 	}
-	s.limiting.Lock()
-	defer s.limiting.Unlock()
-	defer s.settingsSaved.Add(1)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	defer s.saves.Add(1)
 	if !req.TryOnly {
 		if err := attempt.Save(); err != nil {
 			return nil, err
@@ -82,8 +82,8 @@ func (s *Server) joinNetwork(r *http.Request, req JoinRequest) (api.Event, error
 	return saved, nil
 }
 
-func (s *Server) describeNetworkGroups(rosters []coord.Roster) (all []NetworkGroup) {
-	aliases := s.cfg.Aliases.All()
+func (s *SettingsServer) describeNetworkGroups(rosters []coord.Roster) (all []NetworkGroup) {
+	aliases := s.aliases.All()
 	for _, r := range rosters {
 		g := NetworkGroup{Group: r.Name}
 		for _, p := range r.Members {

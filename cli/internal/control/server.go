@@ -159,6 +159,7 @@ type Server struct {
 	Listeners *Listeners
 	Tasks     *Tasks
 	Stays     *Stays
+	Settings  *SettingsServer
 
 	cfg         Config
 	started     time.Time
@@ -174,13 +175,7 @@ type Server struct {
 	routes      []api.Route  // the operations of the parts in this package
 	blocks      chans.Bell   // rings when the user blocks or unblocks a peer or a content ID
 	watchers    atomic.Int32 // number of clients of GET /events
-	limiting    sync.Mutex   // held while limits or settings change
 	devices     sync.Mutex   // held while the words of a device are computed, which needs 16 MiB, and while labels are saved
-
-	language atomic.Pointer[string] // see Config.Language
-	alias    atomic.Pointer[string] // replaces cfg.Alias; nil until the user renames this peer
-
-	settingsSaved atomic.Int64 // how often; the event "choices" reports it
 
 }
 
@@ -214,8 +209,6 @@ func newServer(cfg Config) *Server {
 	s.groups = groups.New(groups.Config{Home: cfg.Home, Node: cfg.Node, Library: cfg.Library, Coord: cfg.Coord, Sealed: cfg.Sealed, Serves: cfg.Service >= api.ServiceServing, Peers: cfg.Peers,
 		RestoreSealed: cfg.RestoreSealed, Aliases: cfg.Aliases, UserHome: cfg.UserHome})
 	s.folder = folder.New(cfg.Folder, cfg.Library, cfg.Log)
-	s.setDownloadFolder(cfg.Folder)
-	s.language.Store(&cfg.Language)
 	s.findings = metrics.NewFindings(s.listFindingsForMetrics, cfg.Coord)
 
 	s.Listeners = newListeners(cfg)
@@ -224,8 +217,9 @@ func newServer(cfg Config) *Server {
 	s.connections = newConnectionServer(cfg, s.started)
 	s.health = newHealthChecks(cfg, s.folder)
 	s.reach = newReachChecker(cfg, s.health, s.connections.isConnecting)
+	s.Settings = newSettingsServer(cfg, s.folder, &s.Doors.Muted, s.connections, s.Stays)
 
-	s.links = links.New(links.Config{Contents: s.gatewayConfig(), Alias: s.readAlias, Home: cfg.Home, WebPage: cfg.WebPage, Folder: s.folder,
+	s.links = links.New(links.Config{Contents: s.gatewayConfig(), Alias: s.Settings.readAlias, Home: cfg.Home, WebPage: cfg.WebPage, Folder: s.folder,
 		Machine: cfg.Machine, Log: cfg.Log, Explain: s.explainSearchError})
 	s.offers = offers.New(offers.Config{Node: cfg.Node, Library: cfg.Library, Folder: s.folder, Links: s.links, Peers: cfg.Peers, EnterNetwork: s.connections.dialPeersAndAwaitDHT, DialPeers: s.connections.dialPeers, Self: cfg.Node.ID(),
 		Flags:       s.reach.flagsToFindThisPeer,
@@ -247,6 +241,7 @@ func newServer(cfg Config) *Server {
 		s.connections.routes(),
 		s.reach.routes(),
 		newLastAudienceServer(cfg.Home).routes(),
+		s.Settings.routes(),
 	)
 	return s
 }
@@ -321,7 +316,7 @@ func (s *Server) apiHandler(ctx context.Context, g *errgroup.Group) http.Handler
 	if s.cfg.Pprof {
 		registerProfilingRoutes(mux)
 	}
-	return s.withConfiguredLanguage(contents.WithDrive(mux))
+	return s.Settings.withConfiguredLanguage(contents.WithDrive(mux))
 }
 
 func (s *Server) gatewayConfig() gateway.Config {
@@ -344,11 +339,6 @@ func (s *Server) routeTable(ctx context.Context, g *errgroup.Group) []api.Route 
 		api.On("POST", pathAudience, api.Runs(s.changeAudience)),
 		api.On("GET", pathReach, api.Objects(s.getReachQuestions)),
 		api.On("POST", pathReach, api.Answers(s.answerReachQuestion)),
-		api.On("POST", pathLimits, api.Answers(s.changeLimits)),
-		api.On("POST", pathIPFS, api.Answers(s.switchIPFS)),
-		api.On("GET", pathSettings, api.Objects(s.readSettings)),
-		api.On("POST", pathSettings, api.Answers(s.changeSettings)),
-		api.On("POST", pathNetwork, api.Answers(s.joinNetwork)),
 		api.On("GET", pathFolders, api.Objects(s.browseFolder)),
 		api.On("POST", pathFolders+"/elsewhere", api.Answers(s.saveElsewhere)),
 		api.On("GET", pathFile, s.serveLocalFile),
@@ -356,7 +346,6 @@ func (s *Server) routeTable(ctx context.Context, g *errgroup.Group) []api.Route 
 		api.On("GET", pathDevice, api.Objects(s.describeDevice)),
 		api.On("GET", pathDevice+"/shares", api.Objects(s.listDeviceShares)),
 		api.On("POST", pathStay, api.Runs(s.serveStayRequest)),
-		api.On("GET", pathConfig, api.Lists(s.listConfig)).Listing("settings", ""),
 		api.On("POST", pathVerify, api.Runs(s.verifyAndRepair)).Listing("verified", "verified"),
 		api.On("POST", pathCollect, api.Answers(s.collectGarbage)),
 		api.On("GET", pathEntries, api.Streams(s.listEntries)).Listing("entries", ""),

@@ -9,12 +9,17 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 
 	"github.com/p2pshare/p2pshare/cli/internal/control/access"
+	"github.com/p2pshare/p2pshare/cli/internal/control/aliases"
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
+	"github.com/p2pshare/p2pshare/cli/internal/control/folder"
 	"github.com/p2pshare/p2pshare/cli/internal/control/localfiles"
 	"github.com/p2pshare/p2pshare/cli/internal/fault"
 	"github.com/p2pshare/p2pshare/cli/language"
+	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/kit/osfile"
 	"github.com/p2pshare/p2pshare/share"
@@ -113,79 +118,151 @@ const (
 
 var errNoSettings = fault.Errorf(fault.Refused, "this device keeps no settings")
 
-func (s *Server) readAlias() string { return *cmp.Or(s.alias.Load(), &s.cfg.Alias) }
+// SettingsServer reports, saves and applies the settings that can change while the peer runs. It owns the present alias
+// and language, and the lock that orders the changes.
+type SettingsServer struct {
+	node        *node.Node
+	library     *share.Library
+	coord       *coord.Coord // may be nil
+	aliases     *aliases.Book
+	folder      *folder.Folder
+	muted       *atomic.Bool // the setting no_notifications
+	connections *connectionServer
+	stays       *Stays
+
+	// These fields have their values from Config.
+	service             api.Service
+	temporary, askIPFS  bool
+	canRestart, canShow bool
+	startAlias          string
+	startValues         []ConfigValue
+	defaultFolder       string
+	store               SettingsStore
+	saveIPFS            func(on *bool) (next bool, err error)
+	saveInternet        func(on bool) error
+	tryNetwork          func(ctx context.Context, line string) (JoinAttempt, error)
+
+	mu       sync.Mutex             // held while limits or settings change
+	language atomic.Pointer[string] // see Config.Language
+	alias    atomic.Pointer[string] // replaces startAlias; nil until the user renames this peer
+	saves    atomic.Int64           // how often the settings were saved; the event "choices" reports it
+}
+
+// newSettingsServer also makes cfg.Folder the path of downloads.
+func newSettingsServer(cfg Config, downloads *folder.Folder, muted *atomic.Bool, connections *connectionServer, stays *Stays) *SettingsServer {
+	s := &SettingsServer{
+		node:        cfg.Node,
+		library:     cfg.Library,
+		coord:       cfg.Coord,
+		aliases:     cfg.Aliases,
+		folder:      downloads,
+		muted:       muted,
+		connections: connections,
+		stays:       stays,
+
+		service:       cfg.Service,
+		temporary:     cfg.Temporary,
+		askIPFS:       cfg.AskIPFS,
+		canRestart:    cfg.PrepareStop != nil,
+		canShow:       cfg.ShowFile != nil,
+		startAlias:    cfg.Alias,
+		startValues:   cfg.Values,
+		defaultFolder: cfg.DefaultFolder,
+		store:         cfg.Settings,
+		saveIPFS:      cfg.SwitchIPFS,
+		saveInternet:  cfg.SaveInternet,
+		tryNetwork:    cfg.TryNetwork,
+	}
+
+	s.setDownloadFolder(cfg.Folder)
+	s.language.Store(new(cfg.Language))
+	return s
+}
+
+func (s *SettingsServer) routes() []api.Route {
+	return []api.Route{
+		api.On("POST", pathLimits, api.Answers(s.changeLimits)),
+		api.On("POST", pathIPFS, api.Answers(s.switchIPFS)),
+		api.On("GET", pathSettings, api.Objects(s.readSettings)),
+		api.On("POST", pathSettings, api.Answers(s.changeSettings)),
+		api.On("POST", pathNetwork, api.Answers(s.joinNetwork)),
+		api.On("GET", pathConfig, api.Lists(s.listConfig)).Listing("settings", ""),
+	}
+}
+
+func (s *SettingsServer) readAlias() string { return *cmp.Or(s.alias.Load(), &s.startAlias) }
 
 // readSettings answers GET /settings.
-func (s *Server) readSettings(r *http.Request) (*Settings, error) {
-	s.limiting.Lock()
-	defer s.limiting.Unlock()
+func (s *SettingsServer) readSettings(r *http.Request) (*Settings, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	return s.describeSettings(r)
 }
 
-// describeSettings returns the settings. The caller holds s.limiting.
-func (s *Server) describeSettings(r *http.Request) (now *Settings, err error) {
-	now = &Settings{IPFS: s.cfg.Node.HasIPFS()}
-	if s.cfg.Settings != nil {
-		now, err = s.cfg.Settings.Read()
+// describeSettings returns the settings. The caller holds s.mu.
+func (s *SettingsServer) describeSettings(r *http.Request) (now *Settings, err error) {
+	now = &Settings{IPFS: s.node.HasIPFS()}
+	if s.store != nil {
+		now, err = s.store.Read()
 		if err != nil {
 			return nil, err
 		}
 	}
 	now.Alias, now.Folder, now.Language = s.readAlias(), s.folder.Path(), *s.language.Load()
-	now.MaxUp, now.MaxDown = s.cfg.Library.Limits()
-	now.Activity, now.Notifications = s.cfg.Library.RecordsActivity(), !s.Doors.Muted.Load()
-	now.Serve = s.cfg.Library.SeedsDownloads()
-	now.NeedsRestart = now.NeedsRestart || (now.IPFS != s.cfg.Node.HasIPFS() && s.cfg.Node.HasDHT())
-	now.CanRestart, now.Local = s.cfg.PrepareStop != nil, access.IsLocalClient(r)
-	now.CanShow = now.Local && s.cfg.ShowFile != nil
+	now.MaxUp, now.MaxDown = s.library.Limits()
+	now.Activity, now.Notifications = s.library.RecordsActivity(), !s.muted.Load()
+	now.Serve = s.library.SeedsDownloads()
+	now.NeedsRestart = now.NeedsRestart || (now.IPFS != s.node.HasIPFS() && s.node.HasDHT())
+	now.CanRestart, now.Local = s.canRestart, access.IsLocalClient(r)
+	now.CanShow = now.Local && s.canShow
 	return now, nil
 }
 
 // changeSettings answers POST /settings. It saves the settings before it applies them, so that the peer never
 // runs with a setting that the next start would lose.
-func (s *Server) changeSettings(r *http.Request, req SettingsRequest) (api.Event, error) {
-	if s.cfg.Settings == nil {
+func (s *SettingsServer) changeSettings(r *http.Request, req SettingsRequest) (api.Event, error) {
+	if s.store == nil {
 		return nil, errNoSettings
 	}
-	s.limiting.Lock()
-	defer s.limiting.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if err := s.checkAndCleanSettings(req); err != nil {
 		return nil, err
 	}
-	if err := s.cfg.Settings.Save(req); err != nil {
+	if err := s.store.Save(req); err != nil {
 		return nil, err
 	}
-	defer s.settingsSaved.Add(1)
+	defer s.saves.Add(1)
 	if req.Alias != nil {
 		s.alias.Store(req.Alias)
-		s.cfg.Node.SetAlias(*req.Alias)
+		s.node.SetAlias(*req.Alias)
 	}
 	if req.Folder != nil {
-		s.setDownloadFolder(cmp.Or(*req.Folder, s.cfg.DefaultFolder))
+		s.setDownloadFolder(cmp.Or(*req.Folder, s.defaultFolder))
 	}
 	if req.Language != nil {
 		s.language.Store(req.Language)
 	}
-	up, down := s.cfg.Library.Limits()
-	s.cfg.Library.SetLimits(*cmp.Or(req.MaxUp, &up), *cmp.Or(req.MaxDown, &down))
+	up, down := s.library.Limits()
+	s.library.SetLimits(*cmp.Or(req.MaxUp, &up), *cmp.Or(req.MaxDown, &down))
 	if req.Notifications != nil {
-		s.Doors.Muted.Store(!*req.Notifications)
+		s.muted.Store(!*req.Notifications)
 	}
 	if req.Activity != nil {
-		if err := s.cfg.Library.SwitchActivity(*req.Activity); err != nil {
+		if err := s.library.SwitchActivity(*req.Activity); err != nil {
 			return nil, err
 		}
 	}
 	if req.Serve != nil {
-		if err := s.cfg.Library.SwitchSeeding(*req.Serve); err != nil {
+		if err := s.library.SwitchSeeding(*req.Serve); err != nil {
 			return nil, err
 		}
 	}
 	if req.startsMainline() {
-		s.cfg.Node.UseMainline()
+		s.node.UseMainline()
 	}
 	if req.startsIPFS() {
-		if err := s.connections.joinIPFS(r.Context(), s.cfg.Library.UseIPFS); err != nil {
+		if err := s.connections.joinIPFS(r.Context(), s.library.UseIPFS); err != nil {
 			return nil, err
 		}
 	}
@@ -196,17 +273,17 @@ func (s *Server) changeSettings(r *http.Request, req SettingsRequest) (api.Event
 	return &SettingsChanged{*now}, nil
 }
 
-func (s *Server) checkAndCleanSettings(req SettingsRequest) error {
+func (s *SettingsServer) checkAndCleanSettings(req SettingsRequest) error {
 	if err := cmp.Or(checkRateLimits(req.MaxUp, req.MaxDown), api.CheckAlias(req.Alias)); err != nil {
 		return err
 	}
 	if tag := req.Language; tag != nil && *tag != "" && !isSupportedLanguage(*tag) {
 		return fault.Errorf(fault.Usage, "there are no texts in the language %q", share.Escape(*tag))
 	}
-	if req.startsIPFS() && !s.cfg.Node.HasDHT() {
+	if req.startsIPFS() && !s.node.HasDHT() {
 		return errNoDHT
 	}
-	if req.startsIPFS() && s.cfg.Node.InClosedNetwork() {
+	if req.startsIPFS() && s.node.InClosedNetwork() {
 		return node.ErrClosedNetwork
 	}
 	if req.Folder == nil || *req.Folder == "" {
@@ -223,7 +300,7 @@ func (s *Server) checkAndCleanSettings(req SettingsRequest) error {
 }
 
 // checkDownloadFolder returns an error if downloads can't be saved in dir. The directory need not exist yet.
-func (s *Server) checkDownloadFolder(dir string) error {
+func (s *SettingsServer) checkDownloadFolder(dir string) error {
 	if strings.TrimSpace(dir) != dir { // spaces around a setting are ignored when it is read
 		return errors.New("its name ends with a space")
 	}
@@ -234,7 +311,7 @@ func (s *Server) checkDownloadFolder(dir string) error {
 	if localfiles.IsInDataDirectory(existing) {
 		return errors.New("it is in a data directory of p2pshare")
 	}
-	if err := s.cfg.Library.CheckMounted(dir); err != nil {
+	if err := s.library.CheckMounted(dir); err != nil {
 		return err
 	}
 	probe, err := os.MkdirTemp(existing, share.IncomingTemp)
@@ -249,12 +326,12 @@ func (s *Server) checkDownloadFolder(dir string) error {
 }
 
 // setDownloadFolder makes dir the directory for downloads and uploads.
-func (s *Server) setDownloadFolder(dir string) {
+func (s *SettingsServer) setDownloadFolder(dir string) {
 	s.folder.SetPath(dir)
-	if dir != "" && s.cfg.Service >= api.ServiceServing {
+	if dir != "" && s.service >= api.ServiceServing {
 		// This records the disk of the folder, so that nothing is saved below its mount point while the disk is away.
 		// An error is reported when something is to be saved there.
-		_ = s.cfg.Library.CheckMounted(dir)
+		_ = s.library.CheckMounted(dir)
 	}
 }
 
@@ -266,7 +343,7 @@ var errNoDHT = fault.Errorf(fault.Refused, "this device searches no DHT, so it c
 	WithHint("start it without no_dht").WithKey("doctor.dht_off", nil)
 
 // withConfiguredLanguage makes the pages of next use the language of the settings instead of the browser's.
-func (s *Server) withConfiguredLanguage(next http.Handler) http.Handler {
+func (s *SettingsServer) withConfiguredLanguage(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if tag := *s.language.Load(); tag != "" {
 			r.Header.Set("Accept-Language", strings.Join(slices.Concat([]string{tag}, r.Header.Values("Accept-Language")), ","))
@@ -276,7 +353,7 @@ func (s *Server) withConfiguredLanguage(next http.Handler) http.Handler {
 }
 
 // Language returns the tag of the language that the user has chosen, or "".
-func (s *Server) Language() string { return *s.language.Load() }
+func (s *SettingsServer) Language() string { return *s.language.Load() }
 
 func isSupportedLanguage(tag string) bool { return language.Of(tag).Say("lang") == tag }
 

@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -11,7 +12,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/p2pshare/p2pshare/cli/internal/control/access"
 	"github.com/p2pshare/p2pshare/cli/internal/control/aliases"
@@ -315,6 +318,38 @@ func (l *live) watched(t *testing.T) {
 		hit := listed(t, "find", l.client.Find(t.Context(), FindRequest{Query: []string{"living"}}, func(api.Event) {}))[0]
 		if newest.Watched == nil || hit.Watched == nil || *newest.Watched != watch || *hit.Watched != watch {
 			t.Errorf("with watch = %t, a neighbor sees %+v and finds %+v", watch, newest, hit)
+		}
+	}
+}
+
+func newTestSettings(cfg Config) *SettingsServer {
+	connections := newConnectionServer(cfg, time.Now())
+	return newSettingsServer(cfg, newTestFolder(cfg), new(atomic.Bool), connections, newStays(cfg, newTasks(cfg)))
+}
+
+// fullDisk is a store that can't save.
+type fullDisk struct{ desk }
+
+func (fullDisk) Save(SettingsRequest) error { return errors.New("the disk is full") }
+
+func TestSettingsApplyOnlyAfterTheyWereSaved(t *testing.T) {
+	cfg := openOffline(t)
+	cfg.Alias = "old"
+	r := httptest.NewRequest("POST", pathSettings, nil)
+
+	for _, c := range []struct {
+		store           SettingsStore
+		alias, language string
+	}{
+		{fullDisk{}, "old", ""},
+		{desk{make(chan string, 1)}, "new", "fr"},
+	} {
+		cfg.Settings = c.store
+		s := newTestSettings(cfg)
+
+		_, err := s.changeSettings(r, SettingsRequest{Alias: new("new"), Language: new("fr")})
+		if s.readAlias() != c.alias || s.Language() != c.language {
+			t.Errorf("%T: got %q and %q (%v), want %q and %q", c.store, s.readAlias(), s.Language(), err, c.alias, c.language)
 		}
 	}
 }

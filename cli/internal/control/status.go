@@ -9,7 +9,6 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
 	"github.com/p2pshare/p2pshare/cli/internal/control/finding"
 	"github.com/p2pshare/p2pshare/cli/internal/control/health"
-	"github.com/p2pshare/p2pshare/cli/internal/fault"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -117,7 +116,7 @@ func (s *Server) helloEvent() *api.Hello {
 
 func (s *Server) getStatus(r *http.Request) (*Status, error) {
 	followed := s.cfg.Library.Following()
-	st := &Status{Running: true, Service: s.cfg.Service, PID: os.Getpid(), PeerID: s.cfg.Node.ID(), Alias: s.readAlias(),
+	st := &Status{Running: true, Service: s.cfg.Service, PID: os.Getpid(), PeerID: s.cfg.Node.ID(), Alias: s.Settings.readAlias(),
 		Addrs: FullAddrs(s.cfg.Node.AddrInfo()), DHTPeers: s.cfg.Node.DHTPeers(), IPFS: s.cfg.Node.HasIPFS(), IPFSPeers: s.cfg.Node.IPFSPeers(),
 		Mainline: s.cfg.Node.HasMainline(), MainlineNodes: s.cfg.Node.Mainline().Nodes, Reach: s.cfg.Library.ReachOfCode(""),
 		Neighbors: len(s.cfg.Node.Neighbors()), Followed: len(followed), Home: s.cfg.Home, Folder: s.folder.Path(),
@@ -151,7 +150,7 @@ func (s *Server) getStatus(r *http.Request) (*Status, error) {
 	st.Trusted = len(trust.Friends)
 	st.Choices = len(trust.Choices)
 	st.Blocked = len(trust.Blocks)
-	st.Kept, err = s.storageUsage()
+	st.Kept, err = measureStorage(s.cfg.Library, s.cfg.Coord)
 	return st, err
 }
 
@@ -197,17 +196,4 @@ func (s *Server) countShare(st *Status, sh share.Share, followed []share.Followe
 	case standing == share.StandingSuspended:
 		st.Suspended++
 	}
-}
-
-func (s *Server) storageUsage() (Kept, error) {
-	cache, err := s.cfg.Library.CacheUsage()
-	store := s.cfg.Library.Usage()
-	k := Kept{Store: store.Used, Cache: cache.Used, CacheMax: cache.Max}
-	if store.NotMounted != nil {
-		k.StoreProblem = fault.Of(store.NotMounted).Message
-	}
-	if s.cfg.Coord != nil {
-		k.StoreMax = s.cfg.Coord.Capacity()
-	}
-	return k, err
 }

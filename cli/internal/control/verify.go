@@ -176,6 +176,6 @@ func (s *Server) collectGarbage(r *http.Request, req CollectRequest) (api.Event,
 			done.Bytes += done.LeftoverBytes
 		}
 	}
-	done.Left, err = s.storageUsage()
+	done.Left, err = measureStorage(s.cfg.Library, s.cfg.Coord)
 	return done, err
 }

@@ -87,8 +87,8 @@ type loginView struct {
 
 // machineName returns the name of this machine that users of other machines see.
 func (s *Server) machineName(r *http.Request) string {
-	if s.readAlias() != "" {
-		return share.Escape(s.readAlias())
+	if s.Settings.readAlias() != "" {
+		return share.Escape(s.Settings.readAlias())
 	}
 	host, _, err := net.SplitHostPort(r.Host)
 	if err != nil {
@@ -118,7 +118,7 @@ func (s *Server) mustReadWebFile(name string) []byte {
 // interface.
 func (s *Server) insertLanguages(index []byte) []byte {
 	start := "<html "
-	if tag := *s.language.Load(); tag != "" && isSupportedLanguage(tag) {
+	if tag := s.Settings.Language(); tag != "" && isSupportedLanguage(tag) {
 		start += `data-language="` + tag + `" `
 	}
 	names, _ := json.Marshal(language.Names()) // can't fail: these are strings

@@ -17,8 +17,8 @@ func TestLoginPageNamesTheMachine(t *testing.T) {
 		{"", "", "nas:4711", `lang="en".*<bdi>nas</bdi>`},
 		{"", "", "nas.example.org", `<bdi>nas.example.org</bdi>`},
 	} {
-		s := &Server{cfg: Config{Web: os.DirFS("../../web/files"), Alias: c.alias}}
-		s.language.Store(new(string))
+		cfg := Config{Web: os.DirFS("../../web/files"), Alias: c.alias}
+		s := &Server{cfg: cfg, Listeners: newListeners(cfg), Settings: newTestSettings(cfg)}
 		r, w := httptest.NewRequest("GET", "/", nil), httptest.NewRecorder()
 		r.Host = c.host
 		r.Header.Set("Accept-Language", c.language)

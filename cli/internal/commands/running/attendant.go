@@ -95,7 +95,7 @@ func (a *attendant) run(ctx context.Context) {
 }
 
 func (a *attendant) chooseTexts() language.Texts {
-	return language.Of(a.use.Own.Control.Language() + "," + a.languages)
+	return language.Of(a.use.Own.Control.Settings.Language() + "," + a.languages)
 }
 
 func (a *attendant) collectNotices() []notice {
