@@ -308,7 +308,7 @@ func (s *Server) apiHandler(ctx context.Context, g *errgroup.Group) http.Handler
 		r.AddTo(mux)
 	}
 	if s.cfg.Web != nil {
-		s.registerWebInterface(mux)
+		newWebInterface(s.cfg.Web, s.Listeners, s.Settings).serveOn(mux)
 	}
 	contents := gateway.New(s.gatewayConfig())
 	contents.ServeOn(mux)

@@ -112,7 +112,8 @@ func (l *live) settings(t *testing.T) {
 	if alone, second := upload("name=a"), upload("path=begun/2&batch=b"); alone != filepath.Join(other, "a") || second != filepath.Join(old, "begun", "2") {
 		t.Errorf("a new upload is at %s, and the rest of a running one at %s", alone, second)
 	}
-	if page := string(l.ann.server.insertLanguages([]byte("<html lang>"))); !strings.Contains(page, `data-language="fr"`) {
+	pages := newWebInterface(testWeb, l.ann.server.Listeners, l.ann.server.Settings)
+	if page := string(pages.insertLanguages([]byte("<html lang>"))); !strings.Contains(page, `data-language="fr"`) {
 		t.Errorf("the page is %s", page)
 	}
 	if _, page, _ := l.ann.get(t, "GET", "/b3/00", "Sec-Fetch-Dest", "document", "Accept-Language", "de"); !strings.Contains(string(page), `lang="fr"`) {

@@ -39,30 +39,42 @@ const (
 var webTypes = map[string]string{".js": "text/javascript; charset=utf-8", ".css": "text/css; charset=utf-8", ".svg": "image/svg+xml",
 	".json": "application/json"}
 
-// registerWebInterface adds / and /ui/ to mux. It panics if index.html or login.html is missing.
-func (s *Server) registerWebInterface(mux *http.ServeMux) {
-	index, login := s.mustReadWebFile("index.html"), s.mustReadWebFile("login.html")
+// webInterface serves the files of the web interface, and the login page to browsers without a session.
+type webInterface struct {
+	files        fs.FS // see Config.Web
+	listeners    *Listeners
+	readAlias    func() string
+	readLanguage func() string // returns the tag of the language that the user has chosen, or ""
+}
+
+func newWebInterface(files fs.FS, listeners *Listeners, settings *SettingsServer) *webInterface {
+	return &webInterface{files: files, listeners: listeners, readAlias: settings.readAlias, readLanguage: settings.Language}
+}
+
+// serveOn adds / and /ui/ to mux. It panics if index.html or login.html is missing.
+func (wi *webInterface) serveOn(mux *http.ServeMux) {
+	index, login := wi.mustReadWebFile("index.html"), wi.mustReadWebFile("login.html")
 	loginPage := sync.OnceValue(func() *template.Template { return template.Must(template.New("login").Parse(string(login))) })
 	policy := fmt.Sprintf(loginPolicy, hashElementForCSP(login, "script"), hashElementForCSP(login, "style"))
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		w.Header().Set("Cache-Control", "no-store")
 		// The web interface goes to /?login if it has the cookie, but no valid key.
-		if cookie := s.Listeners.sessions.FindCookie(r, s.Listeners.cookieName()); cookie != "" && !r.URL.Query().Has("login") {
-			if s.Listeners.sessions.RenewSessionIfDue(cookie, time.Now()) {
-				http.SetCookie(w, s.Listeners.sessionCookie(cookie, int(access.SessionLife.Seconds())))
+		if cookie := wi.listeners.sessions.FindCookie(r, wi.listeners.cookieName()); cookie != "" && !r.URL.Query().Has("login") {
+			if wi.listeners.sessions.RenewSessionIfDue(cookie, time.Now()) {
+				http.SetCookie(w, wi.listeners.sessionCookie(cookie, int(access.SessionLife.Seconds())))
 			}
 			setWebHeaders(w.Header(), webPolicy)
-			w.Write(s.insertLanguages(index))
+			w.Write(wi.insertLanguages(index))
 			return
 		}
 		setWebHeaders(w.Header(), policy)
-		loginPage().Execute(w, &loginView{language.Of(r.Header.Get("Accept-Language")), s.machineName(r)})
+		loginPage().Execute(w, &loginView{language.Of(r.Header.Get("Accept-Language")), wi.machineName(r)})
 	})
 	mux.HandleFunc("GET /ui/{file}", func(w http.ResponseWriter, r *http.Request) {
 		name := r.PathValue("file")
 		kind := webTypes[path.Ext(name)]
-		data, _ := fs.ReadFile(s.cfg.Web, name) // nil if there is no such file
+		data, _ := fs.ReadFile(wi.files, name) // nil if there is no such file
 		if tag, ok := strings.CutSuffix(name, ".json"); ok {
 			data = language.File(tag)
 		}
@@ -86,9 +98,9 @@ type loginView struct {
 }
 
 // machineName returns the name of this machine that users of other machines see.
-func (s *Server) machineName(r *http.Request) string {
-	if s.Settings.readAlias() != "" {
-		return share.Escape(s.Settings.readAlias())
+func (wi *webInterface) machineName(r *http.Request) string {
+	if wi.readAlias() != "" {
+		return share.Escape(wi.readAlias())
 	}
 	host, _, err := net.SplitHostPort(r.Host)
 	if err != nil {
@@ -106,8 +118,8 @@ func setWebHeaders(h http.Header, policy string) {
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
 }
 
-func (s *Server) mustReadWebFile(name string) []byte {
-	data, err := fs.ReadFile(s.cfg.Web, name)
+func (wi *webInterface) mustReadWebFile(name string) []byte {
+	data, err := fs.ReadFile(wi.files, name)
 	if err != nil {
 		panic(err)
 	}
@@ -116,9 +128,9 @@ func (s *Server) mustReadWebFile(name string) []byte {
 
 // insertLanguages adds the language of the settings, and the names of all languages, to the first element of the web
 // interface.
-func (s *Server) insertLanguages(index []byte) []byte {
+func (wi *webInterface) insertLanguages(index []byte) []byte {
 	start := "<html "
-	if tag := s.Settings.Language(); tag != "" && isSupportedLanguage(tag) {
+	if tag := wi.readLanguage(); tag != "" && isSupportedLanguage(tag) {
 		start += `data-language="` + tag + `" `
 	}
 	names, _ := json.Marshal(language.Names()) // can't fail: these are strings

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"regexp"
@@ -18,11 +19,13 @@ func TestLoginPageNamesTheMachine(t *testing.T) {
 		{"", "", "nas.example.org", `<bdi>nas.example.org</bdi>`},
 	} {
 		cfg := Config{Web: os.DirFS("../../web/files"), Alias: c.alias}
-		s := &Server{cfg: cfg, Listeners: newListeners(cfg), Settings: newTestSettings(cfg)}
+		mux := http.NewServeMux()
+		newWebInterface(cfg.Web, newListeners(cfg), newTestSettings(cfg)).serveOn(mux)
+
 		r, w := httptest.NewRequest("GET", "/", nil), httptest.NewRecorder()
 		r.Host = c.host
 		r.Header.Set("Accept-Language", c.language)
-		s.apiHandler(t.Context(), nil).ServeHTTP(w, r)
+		mux.ServeHTTP(w, r)
 		page := w.Body.String()
 		if !regexp.MustCompile(`(?s)` + c.want).MatchString(page) {
 			t.Errorf("the login page of %q in %q lacks %s:\n%s", c.alias, c.language, c.want, page)
