@@ -17,8 +17,8 @@ const (
 
 // markAccepted sets the field Accept of the entries, and adds the accepted peers that have no petname. Those get none
 // automatically, because a petname also makes a peer's names count more.
-func (s *Server) markAccepted(trust share.Trust, entries []TrustEntry) []TrustEntry {
-	chosen, allFriends := s.cfg.Library.Accepting()
+func (s *contactServer) markAccepted(trust share.Trust, entries []TrustEntry) []TrustEntry {
+	chosen, allFriends := s.library.Accepting()
 	for i, e := range entries {
 		switch {
 		case e.Kind != "petname":
@@ -37,13 +37,13 @@ func (s *Server) markAccepted(trust share.Trust, entries []TrustEntry) []TrustEn
 }
 
 // setAccepting carries out a request with the field Accept, which may also give the peer its petname.
-func (s *Server) setAccepting(p peer.ID, req NamesRequest) (entry TrustEntry, err error) {
-	trust, err := s.cfg.Library.Trust()
+func (s *contactServer) setAccepting(p peer.ID, req NamesRequest) (entry TrustEntry, err error) {
+	trust, err := s.library.Trust()
 	if err != nil {
 		return entry, err
 	}
 	isContact := req.Petname != "" || trust.Petname(p) != ""
-	switch _, allFriends := s.cfg.Library.Accepting(); {
+	switch _, allFriends := s.library.Accepting(); {
 	case *req.Accept && !isContact:
 		return entry, fault.Errorf(fault.Usage, "%s is not a contact", report.Sentence{{Text: share.ShortPeer(p), Device: p}}).WithHint("give it a name as well: --as NAME")
 	case !*req.Accept && isContact && allFriends:
@@ -61,5 +61,5 @@ func (s *Server) setAccepting(p peer.ID, req NamesRequest) (entry TrustEntry, er
 	if *req.Accept {
 		entry.Accept = AcceptChosen
 	}
-	return entry, s.cfg.Library.SetAccepting(p, *req.Accept)
+	return entry, s.library.SetAccepting(p, *req.Accept)
 }

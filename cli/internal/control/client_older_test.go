@@ -34,7 +34,7 @@ func TestOlderDaemon(t *testing.T) {
 		api.Decode[struct{ What string }](w, r)
 	})
 	mux.HandleFunc("POST "+pathNames+"/{op}", func(w http.ResponseWriter, r *http.Request) {
-		_, err := (&Server{}).changeTrustBook(r.PathValue("op"), NamesRequest{})
+		_, err := new(contactServer).changeTrustBook(r.PathValue("op"), NamesRequest{})
 		api.WriteError(w, err)
 	})
 	home, _ := startFake(t, mux.ServeHTTP)

@@ -28,37 +28,37 @@ type Device struct {
 }
 
 // describeDevice answers GET /device.
-func (s *Server) describeDevice(r *http.Request) (*Device, error) {
-	trust, err := s.cfg.Library.Trust()
+func (s *contactServer) describeDevice(r *http.Request) (*Device, error) {
+	trust, err := s.library.Trust()
 	if err != nil {
 		return nil, err
 	}
-	p := s.cfg.Node.ID()
+	p := s.node.ID()
 	if text := r.URL.Query().Get("peer"); text != "" {
 		p, err = trust.ParsePublisher(text)
 		if err != nil {
 			return nil, err
 		}
 	}
-	d := &Device{Peer: p, Name: truncateLabel(cmp.Or(r.URL.Query().Get("name"), s.findNeighborAlias(p))), Petname: trust.Petname(p), Self: p == s.cfg.Node.ID(), Blocked: s.isBlocked(p)}
+	d := &Device{Peer: p, Name: truncateLabel(cmp.Or(r.URL.Query().Get("name"), s.findNeighborAlias(p))), Petname: trust.Petname(p), Self: p == s.node.ID(), Blocked: isBlocked(s.library, p)}
 	d.Suggested = cmp.Or(d.Petname, aliases.SuggestPetname(trust, d.Name))
-	s.devices.Lock()
-	defer s.devices.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	d.Words = share.DeviceWords(p)
 	return d, nil
 }
 
 // findNeighborAlias returns the name that a peer gives itself on the local network, or its last known one, or "".
-func (s *Server) findNeighborAlias(p peer.ID) string {
-	if p == s.cfg.Node.ID() {
-		return s.Settings.readAlias()
+func (s *contactServer) findNeighborAlias(p peer.ID) string {
+	if p == s.node.ID() {
+		return s.readAlias()
 	}
-	for _, n := range s.cfg.Node.Neighbors() {
+	for _, n := range s.node.Neighbors() {
 		if n.ID == p {
 			return n.Alias
 		}
 	}
-	return s.cfg.Aliases.All()[p]
+	return s.aliases.All()[p]
 }
 
 // labelsName is the file in the data directory with the names of blocked peers and contents, as a JSON object
@@ -80,16 +80,16 @@ func labelKey(e TrustEntry) string {
 }
 
 // readBlockLabels returns the labels of blocks. A missing or damaged file has none.
-func (s *Server) readBlockLabels() map[string]string {
-	labels, _ := osfile.LoadJSON[map[string]string](filepath.Join(s.cfg.Home, labelsName), 8*api.BodyMax)
+func (s *contactServer) readBlockLabels() map[string]string {
+	labels, _ := osfile.LoadJSON[map[string]string](filepath.Join(s.home, labelsName), 8*api.BodyMax)
 	return labels
 }
 
 // updateBlockLabels saves the label of a block, and removes the labels of blocks that have ended.
-func (s *Server) updateBlockLabels(changed TrustEntry) error {
-	s.devices.Lock()
-	defer s.devices.Unlock()
-	trust, err := s.cfg.Library.Trust()
+func (s *contactServer) updateBlockLabels(changed TrustEntry) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	trust, err := s.library.Trust()
 	if err != nil {
 		return err
 	}
@@ -109,5 +109,5 @@ func (s *Server) updateBlockLabels(changed TrustEntry) error {
 	if err != nil {
 		return err
 	}
-	return osfile.WriteFile(filepath.Join(s.cfg.Home, labelsName), data)
+	return osfile.WriteFile(filepath.Join(s.home, labelsName), data)
 }

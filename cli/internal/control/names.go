@@ -4,15 +4,19 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/cli/internal/control/aliases"
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
 	"github.com/p2pshare/p2pshare/cli/internal/fault"
 	"github.com/p2pshare/p2pshare/coord/sealed"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/kit/chans"
 	"github.com/p2pshare/p2pshare/node/kit/patience"
 	"github.com/p2pshare/p2pshare/share"
@@ -70,9 +74,34 @@ type TrustEntry struct {
 	Accept string `json:"accept,omitempty"`
 }
 
+// contactServer describes devices, and reads and changes the trust book. It owns the file with the labels of blocks.
+type contactServer struct {
+	home      string
+	node      *node.Node
+	library   *share.Library
+	aliases   *aliases.Book
+	readAlias func() string // returns the name that this peer gives itself
+	log       *slog.Logger
+
+	blocks chans.Bell // rings when the user blocks or unblocks a peer or a content ID
+	mu     sync.Mutex // held while the words of a device are computed, which needs 16 MiB, and while labels are saved
+}
+
+func newContactServer(cfg Config, readAlias func() string) *contactServer {
+	return &contactServer{home: cfg.Home, node: cfg.Node, library: cfg.Library, aliases: cfg.Aliases, readAlias: readAlias, log: cfg.Log}
+}
+
+func (s *contactServer) routes() []api.Route {
+	return []api.Route{
+		api.On("GET", pathDevice, api.Objects(s.describeDevice)),
+		api.On("GET", pathNames, api.Lists(s.listTrustEntries)).Listing("names", ""),
+		api.On("POST", pathNames+"/{op}", api.Answers(s.serveTrustChange)),
+	}
+}
+
 // listTrustEntries answers GET /names.
-func (s *Server) listTrustEntries(*http.Request) ([]TrustEntry, error) {
-	trust, err := s.cfg.Library.Trust()
+func (s *contactServer) listTrustEntries(*http.Request) ([]TrustEntry, error) {
+	trust, err := s.library.Trust()
 	return s.markAccepted(trust, trustEntries(trust, s.readBlockLabels())), err
 }
 
@@ -129,26 +158,26 @@ func findLookalikeInBook(t share.Trust, e TrustEntry) string {
 }
 
 // serveTrustChange answers POST /names/OP.
-func (s *Server) serveTrustChange(r *http.Request, req NamesRequest) (api.Event, error) {
+func (s *contactServer) serveTrustChange(r *http.Request, req NamesRequest) (api.Event, error) {
 	op := r.PathValue("op")
 	entry, err := s.changeTrustBook(op, req)
 	if err != nil {
 		return nil, err
 	}
-	if trust, err := s.cfg.Library.Trust(); err == nil && op == "trust" {
+	if trust, err := s.library.Trust(); err == nil && op == "trust" {
 		entry.Like = findLookalikeInBook(trust, entry)
 	}
 	return &NamesChanged{Op: op, TrustEntry: entry}, nil
 }
 
-func (s *Server) changeTrustBook(op string, req NamesRequest) (entry TrustEntry, err error) {
+func (s *contactServer) changeTrustBook(op string, req NamesRequest) (entry TrustEntry, err error) {
 	switch op {
 	case "trust", "untrust":
 		return s.trustOrUntrust(op, req)
 	case "forget":
 		name, err := share.ParseName(req.Name)
 		if err == nil {
-			err = s.cfg.Library.Forget(name)
+			err = s.library.Forget(name)
 		}
 		return TrustEntry{Kind: "choice", Name: name}, err
 	case "block", "unblock":
@@ -157,17 +186,17 @@ func (s *Server) changeTrustBook(op string, req NamesRequest) (entry TrustEntry,
 	return entry, fault.Errorf(fault.Usage, "unknown op %q", share.Escape(op))
 }
 
-func (s *Server) blockOrUnblock(op string, req NamesRequest) (entry TrustEntry, err error) {
-	p, id, err := s.cfg.Library.ParseBlocked(req.What)
+func (s *contactServer) blockOrUnblock(op string, req NamesRequest) (entry TrustEntry, err error) {
+	p, id, err := s.library.ParseBlocked(req.What)
 	if err != nil {
 		return entry, err
 	}
 	entry = TrustEntry{Kind: "block", Peer: p, ID: id}
-	change := s.cfg.Library.Unblock
+	change := s.library.Unblock
 	if op == "block" {
-		trust, _ := s.cfg.Library.Trust() // Block reports the error
+		trust, _ := s.library.Trust() // Block reports the error
 		entry.Label = truncateLabel(cmp.Or(req.Label, string(trust.Petname(p)), s.findNeighborAlias(p)))
-		change = s.cfg.Library.Block
+		change = s.library.Block
 	}
 	err = change(p, id)
 	s.blocks.Ring()
@@ -175,19 +204,24 @@ func (s *Server) blockOrUnblock(op string, req NamesRequest) (entry TrustEntry, 
 		return entry, err
 	}
 	if err := s.updateBlockLabels(entry); err != nil { // the block works without its label
-		s.cfg.Log.Warn("saving the name of a block failed", "err", err)
+		s.log.Warn("saving the name of a block failed", "err", err)
 	}
 	return entry, nil
 }
 
-func (s *Server) trustOrUntrust(op string, req NamesRequest) (entry TrustEntry, err error) {
-	p, err := s.cfg.Library.ParsePublisher(req.Who)
+func isBlocked(library *share.Library, p peer.ID) bool {
+	trust, err := library.Trust()
+	return err == nil && slices.ContainsFunc(trust.Blocks, func(b share.Blocked) bool { return b.Peer == p })
+}
+
+func (s *contactServer) trustOrUntrust(op string, req NamesRequest) (entry TrustEntry, err error) {
+	p, err := s.library.ParsePublisher(req.Who)
 	if err != nil {
 		return entry, err
 	}
 	switch {
 	case op == "untrust":
-		return TrustEntry{Kind: "petname", Peer: p}, s.cfg.Library.Untrust(p)
+		return TrustEntry{Kind: "petname", Peer: p}, s.library.Untrust(p)
 	case req.Accept != nil && req.Name == "":
 		return s.setAccepting(p, req)
 	case req.Petname != "":
@@ -195,14 +229,14 @@ func (s *Server) trustOrUntrust(op string, req NamesRequest) (entry TrustEntry, 
 		if err != nil {
 			return entry, err
 		}
-		f, err := s.cfg.Library.TrustPeer(p, petname)
+		f, err := s.library.TrustPeer(p, petname)
 		return petnameEntry(f), err
 	}
 	name, err := share.ParseName(req.Name)
 	if err != nil {
 		return entry, err
 	}
-	c, err := s.cfg.Library.TrustName(name, p)
+	c, err := s.library.TrustName(name, p)
 	return choiceEntry(c), err
 }
 

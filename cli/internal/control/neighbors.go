@@ -317,7 +317,7 @@ func (b *neighborBrowser) keepRelistingShares(ctx, listening context.Context, g 
 	for {
 		all := true
 		select {
-		case <-b.server.blocks.Next():
+		case <-b.server.contacts.blocks.Next():
 		case <-tick:
 			all = false
 		case <-listening.Done():
@@ -336,11 +336,6 @@ func (b *neighborBrowser) hasListingFailed(id peer.ID) bool {
 	defer b.mu.Unlock()
 	line := b.known[id]
 	return line != nil && line.Problem != ""
-}
-
-func (s *Server) isBlocked(p peer.ID) bool {
-	trust, err := s.cfg.Library.Trust()
-	return err == nil && slices.ContainsFunc(trust.Blocks, func(b share.Blocked) bool { return b.Peer == p })
 }
 
 // startListingShares asks a neighbor for its shares in a goroutine of g. The results of earlier requests to this
@@ -364,7 +359,7 @@ func (b *neighborBrowser) fetchAndReportShares(ctx context.Context, n node.Neigh
 	ctx, cancel := patience.WithTimeout(ctx, browseMax)
 	defer cancel()
 	line.setShares(b.server.cfg.Library.SharesOf(ctx, peer.AddrInfo{ID: n.ID, Addrs: n.Addrs}, firstMax))
-	line.Blocked = b.server.isBlocked(n.ID)
+	line.Blocked = isBlocked(b.server.cfg.Library, n.ID)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.turn[n.ID] != turn {

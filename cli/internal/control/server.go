@@ -40,7 +40,6 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -169,13 +168,12 @@ type Server struct {
 	findings    *metrics.Findings
 	offers      *offers.Server
 	jobs        *jobs.Server
+	contacts    *contactServer
 	reach       *reachChecker
 	health      *health.Peer
 	connections *connectionServer
 	routes      []api.Route  // the operations of the parts in this package
-	blocks      chans.Bell   // rings when the user blocks or unblocks a peer or a content ID
 	watchers    atomic.Int32 // number of clients of GET /events
-	devices     sync.Mutex   // held while the words of a device are computed, which needs 16 MiB, and while labels are saved
 
 }
 
@@ -218,6 +216,7 @@ func newServer(cfg Config) *Server {
 	s.health = newHealthChecks(cfg, s.folder)
 	s.reach = newReachChecker(cfg, s.health, s.connections.isConnecting)
 	s.Settings = newSettingsServer(cfg, s.folder, &s.Doors.Muted, s.connections, s.Stays)
+	s.contacts = newContactServer(cfg, s.Settings.readAlias)
 
 	s.links = links.New(links.Config{Contents: s.gatewayConfig(), Alias: s.Settings.readAlias, Home: cfg.Home, WebPage: cfg.WebPage, Folder: s.folder,
 		Machine: cfg.Machine, Log: cfg.Log, Explain: s.explainSearchError})
@@ -242,6 +241,7 @@ func newServer(cfg Config) *Server {
 		s.reach.routes(),
 		newLastAudienceServer(cfg.Home).routes(),
 		s.Settings.routes(),
+		s.contacts.routes(),
 	)
 	return s
 }
@@ -263,7 +263,8 @@ func (s *Server) Run(ctx context.Context) error {
 	if s.cfg.Service >= api.ServiceServing {
 		s.folder.RemoveTemps()
 		s.cfg.Node.AddKnownDevices(func(ctx context.Context) []peer.ID {
-			return slices.DeleteFunc(groups.OtherMembers(ctx, s.cfg.Node.ID(), s.cfg.Coord), s.isBlocked)
+			members := groups.OtherMembers(ctx, s.cfg.Node.ID(), s.cfg.Coord)
+			return slices.DeleteFunc(members, func(p peer.ID) bool { return isBlocked(s.cfg.Library, p) })
 		})
 		g.Go(func() error { return s.folder.RemoveSentCopies(ctx) })
 		g.Go(func() error {
@@ -343,7 +344,6 @@ func (s *Server) routeTable(ctx context.Context, g *errgroup.Group) []api.Route 
 		api.On("POST", pathFolders+"/elsewhere", api.Answers(s.saveElsewhere)),
 		api.On("GET", pathFile, s.serveLocalFile),
 		api.On("POST", pathShow, api.Answers(s.showInFileManager)),
-		api.On("GET", pathDevice, api.Objects(s.describeDevice)),
 		api.On("GET", pathDevice+"/shares", api.Objects(s.listDeviceShares)),
 		api.On("POST", pathStay, api.Runs(s.serveStayRequest)),
 		api.On("POST", pathVerify, api.Runs(s.verifyAndRepair)).Listing("verified", "verified"),
@@ -354,8 +354,6 @@ func (s *Server) routeTable(ctx context.Context, g *errgroup.Group) []api.Route 
 		api.On("GET", pathNeighbors, api.Streams(s.listNeighbors)).Listing("neighbors", ""),
 		api.On("POST", pathNeighbors+"/probe", api.Runs(s.probeNeighbors)).Listing("neighbors", ""),
 		api.On("GET", pathDoctor, api.Lists(s.runDoctor)).Listing("findings", ""),
-		api.On("GET", pathNames, api.Lists(s.listTrustEntries)).Listing("names", ""),
-		api.On("POST", pathNames+"/{op}", api.Answers(s.serveTrustChange)),
 		api.On("POST", pathFollow, api.Runs(s.followDir)),
 		api.On("DELETE", pathFollow, api.Answers(s.unfollowDir)),
 		api.On("GET", pathFollow, api.Lists(s.listFollowed)).Listing("followed", ""),

@@ -221,7 +221,7 @@ func (l *live) devices(t *testing.T) {
 		t.Error("the block has no name")
 	}
 	must(l.client.ChangeNames(ctx, "unblock", NamesRequest{What: stranger}))(t)
-	if labels := l.ann.server.readBlockLabels(); len(labels) > 0 {
+	if labels := newContactServer(l.ann.server.cfg, nil).readBlockLabels(); len(labels) > 0 {
 		t.Errorf("names are kept after the block: %v", labels)
 	}
 }

@@ -272,7 +272,7 @@ func (s *Server) newCrowdsReporter(out *api.Stream) func() {
 
 func (s *Server) describeUploads(list []share.Upload) (all []PeerUpload) {
 	for _, u := range list {
-		one := PeerUpload{Peer: u.Peer, Alias: s.findNeighborAlias(u.Peer), ID: u.ID, Name: u.Name, Contents: u.Contents, Bytes: u.Bytes, Rate: u.Rate,
+		one := PeerUpload{Peer: u.Peer, Alias: s.contacts.findNeighborAlias(u.Peer), ID: u.ID, Name: u.Name, Contents: u.Contents, Bytes: u.Bytes, Rate: u.Rate,
 			Share: u.Share, ShareSize: u.ShareSize, Looked: u.OnlyLooked, FromOthers: u.FromOthers}
 		if whole, err := s.cfg.Library.Lookup(u.ID.String()); err == nil && len(whole) > 0 {
 			one.Size = whole[0].Size
