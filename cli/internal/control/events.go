@@ -1,11 +1,9 @@
 package control
 
 import (
-	"context"
 	"net/http"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
 	"github.com/p2pshare/p2pshare/cli/internal/control/links"
 	"github.com/p2pshare/p2pshare/cli/internal/control/offers"
@@ -87,19 +85,7 @@ func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) {
 	every(offersEvery, api.Changed(out, "inbox", func() any { return &offers.OffersNow{Offers: s.offers.Lines(s.cfg.Library.Inbox())} }))
 	every(heartbeatEvery, out.Heartbeat)
 	if s.cfg.Node.LANStatus().Err == nil {
-		g.Go(func() error { return s.streamNeighbors(ctx, out) })
+		g.Go(func() error { return s.neighbors.streamNeighbors(ctx, out) })
 	}
 	g.Wait() // ignore errors, because they only mean that the connection has ended
-}
-
-func (s *Server) streamNeighbors(ctx context.Context, out *api.EventStream) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	b := &neighborBrowser{server: s, known: map[peer.ID]*Neighbor{}, turn: map[peer.ID]int{}, tell: func(n *Neighbor) {
-		if err := out.Send("neighbor", n); err != nil {
-			cancel(err)
-		}
-	}}
-	b.watchNeighbors(ctx, ctx, s.cfg.Peers)
-	return context.Cause(ctx)
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/cli/internal/control/aliases"
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
 	"github.com/p2pshare/p2pshare/cli/internal/control/health"
 	"github.com/p2pshare/p2pshare/cli/internal/fault"
@@ -88,9 +89,41 @@ const (
 	deviceSharesMax = 10_000
 )
 
+// neighborServer lists the devices on the local network, and the shares of other devices. Each request keeps its state
+// in a neighborBrowser.
+type neighborServer struct {
+	node      *node.Node
+	library   *share.Library
+	aliases   *aliases.Book
+	peers     []peer.AddrInfo // see Config.Peers
+	service   api.Service
+	started   time.Time
+	nextBlock func() <-chan struct{} // returns a channel that is closed at the next block or unblock
+}
+
+func newNeighborServer(cfg Config, started time.Time, nextBlock func() <-chan struct{}) *neighborServer {
+	return &neighborServer{
+		node:      cfg.Node,
+		library:   cfg.Library,
+		aliases:   cfg.Aliases,
+		peers:     cfg.Peers,
+		service:   cfg.Service,
+		started:   started,
+		nextBlock: nextBlock,
+	}
+}
+
+func (s *neighborServer) routes() []api.Route {
+	return []api.Route{
+		api.On("GET", pathDevice+"/shares", api.Objects(s.listDeviceShares)),
+		api.On("GET", pathNeighbors, api.Streams(s.listNeighbors)).Listing("neighbors", ""),
+		api.On("POST", pathNeighbors+"/probe", api.Runs(s.probeNeighbors)).Listing("neighbors", ""),
+	}
+}
+
 // listNeighbors answers GET /neighbors with the peers on the local network and their shares. With watch=true
 // it sends a line for each change instead.
-func (s *Server) listNeighbors(r *http.Request, out *api.Stream) error {
+func (s *neighborServer) listNeighbors(r *http.Request, out *api.Stream) error {
 	watch := api.QueryFlag(r, "watch")
 	if watch {
 		api.DescribeTask(r.Context(), "watching the network", true)
@@ -100,7 +133,7 @@ func (s *Server) listNeighbors(r *http.Request, out *api.Stream) error {
 
 // probeNeighbors is like listNeighbors, but first sends a discovery message to each address in a range. It is
 // a POST operation because it sends up to 65,536 packets.
-func (s *Server) probeNeighbors(r *http.Request, req ProbeRequest, out *api.Stream) (api.Event, error) {
+func (s *neighborServer) probeNeighbors(r *http.Request, req ProbeRequest, out *api.Stream) (api.Event, error) {
 	probe, err := netip.ParsePrefix(req.Range)
 	if err == nil {
 		err = node.CheckProbe(probe)
@@ -119,12 +152,12 @@ type neighborQuery struct {
 }
 
 // sendNeighbors answers with the neighbors, and with the peers that the request or the settings name.
-func (s *Server) sendNeighbors(r *http.Request, out *api.Stream, q neighborQuery) error {
+func (s *neighborServer) sendNeighbors(r *http.Request, out *api.Stream, q neighborQuery) error {
 	named, err := share.ParsePeers(q.peers)
 	if err != nil {
 		return err
 	}
-	if err := s.cfg.Node.LANStatus().Err; err != nil {
+	if err := s.node.LANStatus().Err; err != nil {
 		return lanError(err)
 	}
 	if q.watch && api.WantsObject(r) {
@@ -146,7 +179,7 @@ func (s *Server) sendNeighbors(r *http.Request, out *api.Stream, q neighborQuery
 			out.Send(n)
 		}
 	}}
-	b.watchNeighbors(ctx, listening, slices.Concat(named, s.cfg.Peers))
+	b.watchNeighbors(ctx, listening, slices.Concat(named, s.peers))
 	err = g.Wait()
 	out.AbortIfCutOff()
 	if err != nil {
@@ -160,21 +193,34 @@ func (s *Server) sendNeighbors(r *http.Request, out *api.Stream, q neighborQuery
 	return api.SendLines(out, lines)
 }
 
+// streamNeighbors sends the event "neighbor" of GET /events for each change, until ctx ends.
+func (s *neighborServer) streamNeighbors(ctx context.Context, out *api.EventStream) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	b := &neighborBrowser{server: s, known: map[peer.ID]*Neighbor{}, turn: map[peer.ID]int{}, tell: func(n *Neighbor) {
+		if err := out.Send("neighbor", n); err != nil {
+			cancel(err)
+		}
+	}}
+	b.watchNeighbors(ctx, ctx, s.peers)
+	return context.Cause(ctx)
+}
+
 // rememberSeen records the shares in these lines, so that the user is not asked about them again.
-func (s *Server) rememberSeen(lines ...*Neighbor) {
+func (s *neighborServer) rememberSeen(lines ...*Neighbor) {
 	var seen []share.Listed
 	for _, n := range lines {
 		for _, sh := range n.First {
 			seen = append(seen, share.Listed{Name: share.Name(sh.Name), ID: sh.ID})
 		}
 	}
-	s.cfg.Library.RememberSeen(seen)
+	s.library.RememberSeen(seen)
 }
 
 // describeSelf returns the line that a neighbor would list for this peer.
-func (s *Server) describeSelf() *Neighbor {
-	line := newNeighbor(node.Neighbor{ID: s.cfg.Node.ID(), Alias: s.cfg.Node.Alias(), Addrs: s.cfg.Node.Addrs(), Seen: time.Now()})
-	line.setShares(s.cfg.Library.ListNearby(firstMax))
+func (s *neighborServer) describeSelf() *Neighbor {
+	line := newNeighbor(node.Neighbor{ID: s.node.ID(), Alias: s.node.Alias(), Addrs: s.node.Addrs(), Seen: time.Now()})
+	line.setShares(s.library.ListNearby(firstMax))
 	return line
 }
 
@@ -206,14 +252,14 @@ func lanError(err error) *fault.Error {
 // discoverNeighbors returns when the neighbors are known. A daemon knows them one second after its start. Any other
 // peer sends a discovery message, and then listens for a second. If probe is valid, the wait is replaced by a probe of
 // each address in that range.
-func (s *Server) discoverNeighbors(ctx context.Context, probe netip.Prefix) error {
-	stays := s.cfg.Service == api.ServiceServing
+func (s *neighborServer) discoverNeighbors(ctx context.Context, probe netip.Prefix) error {
+	stays := s.service == api.ServiceServing
 	if !stays {
-		s.cfg.Node.Greet()
+		s.node.Greet()
 	}
 	if probe.IsValid() {
-		defer s.cfg.Aliases.RecordProbe(probe)
-		return s.cfg.Node.Probe(ctx, probe)
+		defer s.aliases.RecordProbe(probe)
+		return s.node.Probe(ctx, probe)
 	}
 	listen := lanListen
 	if stays { // a daemon has been listening since its start
@@ -226,7 +272,7 @@ func (s *Server) discoverNeighbors(ctx context.Context, probe netip.Prefix) erro
 
 // neighborBrowser keeps track of the neighbors, and asks each of them for its shares.
 type neighborBrowser struct {
-	server *Server
+	server *neighborServer
 	tell   func(*Neighbor) // called for each change, in order
 
 	mu    sync.Mutex            // guards the fields below
@@ -266,21 +312,21 @@ func (b *neighborBrowser) watchNeighbors(ctx, listening context.Context, named [
 
 // watchDevices calls take with the neighbors and the named peers that answer, after each change and when listening has ended.
 // The calls do not overlap.
-func (s *Server) watchDevices(ctx, listening context.Context, named []peer.AddrInfo, take func([]node.Neighbor)) {
+func (s *neighborServer) watchDevices(ctx, listening context.Context, named []peer.AddrInfo, take func([]node.Neighbor)) {
 	heard := make(chan struct{}, 1)
 	answered := make(chan []node.Neighbor)
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() {
-		for range s.cfg.Node.WatchNeighbors(listening) {
+		for range s.node.WatchNeighbors(listening) {
 			chans.TrySend(heard, struct{}{})
 		}
 	})
 	wg.Go(func() {
 		defer close(answered)
-		answered <- s.cfg.Library.MeetPeers(ctx, named)
+		answered <- s.library.MeetPeers(ctx, named)
 		for tick := time.Tick(browseAgain); chans.Await(listening, tick) == nil; {
-			answered <- s.cfg.Library.MeetPeers(ctx, named)
+			answered <- s.library.MeetPeers(ctx, named)
 		}
 	})
 	var met []node.Neighbor
@@ -299,8 +345,8 @@ func (s *Server) watchDevices(ctx, listening context.Context, named []peer.AddrI
 }
 
 // addNeighbors returns the neighbors and the other devices, each once.
-func (s *Server) addNeighbors(others []node.Neighbor) []node.Neighbor {
-	all := s.cfg.Node.Neighbors()
+func (s *neighborServer) addNeighbors(others []node.Neighbor) []node.Neighbor {
+	all := s.node.Neighbors()
 	for _, other := range others {
 		if !slices.ContainsFunc(all, func(n node.Neighbor) bool { return n.ID == other.ID }) {
 			all = append(all, other)
@@ -317,13 +363,13 @@ func (b *neighborBrowser) keepRelistingShares(ctx, listening context.Context, g 
 	for {
 		all := true
 		select {
-		case <-b.server.contacts.blocks.Next():
+		case <-b.server.nextBlock():
 		case <-tick:
 			all = false
 		case <-listening.Done():
 			return
 		}
-		for _, n := range b.server.cfg.Node.Neighbors() {
+		for _, n := range b.server.node.Neighbors() {
 			if all || b.hasListingFailed(n.ID) {
 				b.startListingShares(ctx, g, n)
 			}
@@ -358,8 +404,8 @@ func (b *neighborBrowser) fetchAndReportShares(ctx context.Context, n node.Neigh
 	line := newNeighbor(n)
 	ctx, cancel := patience.WithTimeout(ctx, browseMax)
 	defer cancel()
-	line.setShares(b.server.cfg.Library.SharesOf(ctx, peer.AddrInfo{ID: n.ID, Addrs: n.Addrs}, firstMax))
-	line.Blocked = isBlocked(b.server.cfg.Library, n.ID)
+	line.setShares(b.server.library.SharesOf(ctx, peer.AddrInfo{ID: n.ID, Addrs: n.Addrs}, firstMax))
+	line.Blocked = isBlocked(b.server.library, n.ID)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.turn[n.ID] != turn {
@@ -418,7 +464,7 @@ func (s *Server) listDeviceOrFail(ctx context.Context, out *api.Stream, what sha
 	if err != nil {
 		return err
 	}
-	shared, err := s.fetchDeviceShares(ctx, device, name)
+	shared, err := s.neighbors.fetchDeviceShares(ctx, device, name)
 	if err != nil {
 		return err
 	}
@@ -444,8 +490,8 @@ type DeviceShares struct {
 }
 
 // listDeviceShares answers GET /device/shares. Unlike GET /entries, it never takes the device for a share of the same name.
-func (s *Server) listDeviceShares(r *http.Request) (*DeviceShares, error) {
-	trust, err := s.cfg.Library.Trust()
+func (s *neighborServer) listDeviceShares(r *http.Request) (*DeviceShares, error) {
+	trust, err := s.library.Trust()
 	if err != nil {
 		return nil, err
 	}
@@ -462,8 +508,8 @@ func (s *Server) listDeviceShares(r *http.Request) (*DeviceShares, error) {
 }
 
 // fetchDeviceShares asks a device for all its shares, which the user is about to see. Errors call the device name.
-func (s *Server) fetchDeviceShares(ctx context.Context, device peer.ID, name string) (share.Shared, error) {
-	shared, err := s.cfg.Library.SharesOf(ctx, s.findNeighborAddrs(device), deviceSharesMax)
+func (s *neighborServer) fetchDeviceShares(ctx context.Context, device peer.ID, name string) (share.Shared, error) {
+	shared, err := s.library.SharesOf(ctx, s.findNeighborAddrs(device), deviceSharesMax)
 	if errors.Is(err, share.ErrUnreachable) {
 		silent := fault.Errorf(fault.Unreachable, "the device %s does not answer", name).WithKey("device.no_answer", nil)
 		return share.Shared{}, silent.WithHint("try again when it is online")
@@ -471,13 +517,13 @@ func (s *Server) fetchDeviceShares(ctx context.Context, device peer.ID, name str
 	if err != nil {
 		return share.Shared{}, err
 	}
-	s.cfg.Library.RememberSeen(shared.First)
+	s.library.RememberSeen(shared.First)
 	return shared, nil
 }
 
 // findNeighborAddrs returns a device with the addresses that it announces on the local network, if it is a neighbor.
-func (s *Server) findNeighborAddrs(device peer.ID) peer.AddrInfo {
-	for _, n := range s.cfg.Node.Neighbors() {
+func (s *neighborServer) findNeighborAddrs(device peer.ID) peer.AddrInfo {
+	for _, n := range s.node.Neighbors() {
 		if n.ID == device {
 			return peer.AddrInfo{ID: device, Addrs: n.Addrs}
 		}

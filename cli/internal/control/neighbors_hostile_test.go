@@ -15,6 +15,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/kit/chans"
 	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -49,11 +50,7 @@ func TestNeighborsEndWithTheirRequest(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	s, err := Listen(Config{Home: home, Node: n, Library: l, Service: api.ServiceServing})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close()
+	s := newNeighborServer(Config{Node: n, Library: l, Service: api.ServiceServing}, time.Now(), new(chans.Bell).Next)
 	for range n.WatchNeighbors(t.Context()) {
 		if len(n.Neighbors()) == 1 {
 			break

@@ -4,6 +4,9 @@ import (
 	"context"
 	"testing"
 	"time"
+
+	"github.com/p2pshare/p2pshare/node/kit/chans"
+	"github.com/p2pshare/p2pshare/share"
 )
 
 // TestBlockedNeighborsAreMarked checks that a blocked neighbor is marked in the list, and that clients that
@@ -41,5 +44,16 @@ func TestBlockedNeighborsAreMarked(t *testing.T) {
 	change("block")
 	if all := listed(t, "neighbors", client.Neighbors(ctx, ProbeRequest{})); !all[0].Blocked {
 		t.Errorf("a blocked neighbor is listed as %+v", all[0])
+	}
+}
+
+func TestOwnLineHasTheSharesThatNeighborsSee(t *testing.T) {
+	cfg := openOffline(t)
+	must(cfg.Library.Add(t.Context(), writeTestFile(t, "open.txt"), share.AddOptions{}))(t)
+	must(cfg.Library.Add(t.Context(), writeTestFile(t, "unlisted.txt"), share.AddOptions{Scope: share.Scope{Unlisted: true}}))(t)
+
+	line := newNeighborServer(cfg, time.Now(), new(chans.Bell).Next).describeSelf()
+	if line.Peer != cfg.Node.ID() || len(line.First) != 1 || line.First[0].Name != "open.txt" {
+		t.Errorf("the line is %+v, want this peer with only open.txt", line)
 	}
 }

@@ -168,6 +168,7 @@ type Server struct {
 	findings    *metrics.Findings
 	offers      *offers.Server
 	jobs        *jobs.Server
+	neighbors   *neighborServer
 	contacts    *contactServer
 	reach       *reachChecker
 	health      *health.Peer
@@ -217,6 +218,7 @@ func newServer(cfg Config) *Server {
 	s.reach = newReachChecker(cfg, s.health, s.connections.isConnecting)
 	s.Settings = newSettingsServer(cfg, s.folder, &s.Doors.Muted, s.connections, s.Stays)
 	s.contacts = newContactServer(cfg, s.Settings.readAlias)
+	s.neighbors = newNeighborServer(cfg, s.started, s.contacts.blocks.Next)
 
 	s.links = links.New(links.Config{Contents: s.gatewayConfig(), Alias: s.Settings.readAlias, Home: cfg.Home, WebPage: cfg.WebPage, Folder: s.folder,
 		Machine: cfg.Machine, Log: cfg.Log, Explain: s.explainSearchError})
@@ -229,7 +231,7 @@ func newServer(cfg Config) *Server {
 			if err := cfg.Node.LANStatus().Err; err != nil {
 				return err
 			}
-			return s.discoverNeighbors(ctx, netip.Prefix{})
+			return s.neighbors.discoverNeighbors(ctx, netip.Prefix{})
 		}})
 	s.jobs = jobs.New(jobs.Config{Home: cfg.Home, Node: cfg.Node, Library: cfg.Library, Folder: s.folder, Offers: s.offers,
 		Serves: cfg.Service >= api.ServiceServing, Peers: cfg.Peers, Explain: s.explainDownloadError, Log: cfg.Log})
@@ -242,6 +244,7 @@ func newServer(cfg Config) *Server {
 		newLastAudienceServer(cfg.Home).routes(),
 		s.Settings.routes(),
 		s.contacts.routes(),
+		s.neighbors.routes(),
 	)
 	return s
 }
@@ -344,15 +347,12 @@ func (s *Server) routeTable(ctx context.Context, g *errgroup.Group) []api.Route 
 		api.On("POST", pathFolders+"/elsewhere", api.Answers(s.saveElsewhere)),
 		api.On("GET", pathFile, s.serveLocalFile),
 		api.On("POST", pathShow, api.Answers(s.showInFileManager)),
-		api.On("GET", pathDevice+"/shares", api.Objects(s.listDeviceShares)),
 		api.On("POST", pathStay, api.Runs(s.serveStayRequest)),
 		api.On("POST", pathVerify, api.Runs(s.verifyAndRepair)).Listing("verified", "verified"),
 		api.On("POST", pathCollect, api.Answers(s.collectGarbage)),
 		api.On("GET", pathEntries, api.Streams(s.listEntries)).Listing("entries", ""),
 		api.On("GET", pathFind, api.Streams(s.findShares)).Listing("hits", ""),
 		api.On("POST", pathTyped, api.Answers(judgeTyped)),
-		api.On("GET", pathNeighbors, api.Streams(s.listNeighbors)).Listing("neighbors", ""),
-		api.On("POST", pathNeighbors+"/probe", api.Runs(s.probeNeighbors)).Listing("neighbors", ""),
 		api.On("GET", pathDoctor, api.Lists(s.runDoctor)).Listing("findings", ""),
 		api.On("POST", pathFollow, api.Runs(s.followDir)),
 		api.On("DELETE", pathFollow, api.Answers(s.unfollowDir)),

@@ -42,6 +42,16 @@ func openOffline(t *testing.T) Config {
 
 func newTestFolder(cfg Config) *folder.Folder { return folder.New(cfg.Folder, cfg.Library, cfg.Log) }
 
+// writeTestFile returns the path of a new file that contains its own name.
+func writeTestFile(t *testing.T, name string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name)
+	if err := os.WriteFile(path, []byte(name), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
 // listRoutes returns all operations.
 func listRoutes(t *testing.T) []api.Route {
 	t.Helper()
