@@ -14,6 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
 	"github.com/p2pshare/p2pshare/cli/internal/control/finding"
 	"github.com/p2pshare/p2pshare/cli/internal/fault"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -92,23 +93,12 @@ func (s *Server) answerReachQuestion(r *http.Request, req ExtendRequest) (api.Ev
 	return &ReachAnswered{}, err
 }
 
-// streamReachQuestions sends ReachQuestionsNow whenever the machine has moved, until ctx ends.
-func (s *Server) streamReachQuestions(ctx context.Context, out *api.Stream) {
-	hasMoved := false
-	for limits := range s.WatchReachLimits(ctx) {
-		if hasMoved {
-			out.Send(&ReachQuestionsNow{Questions: limits})
-		}
-		hasMoved = true
-	}
-}
-
 // WatchReachLimits yields Library.ListReachLimits now, and whenever other networks change it, until ctx ends.
-func (s *Server) WatchReachLimits(ctx context.Context) iter.Seq[[]share.ReachQuestion] {
+func WatchReachLimits(ctx context.Context, n *node.Node, library *share.Library) iter.Seq[[]share.ReachQuestion] {
 	return func(yield func([]share.ReachQuestion) bool) {
 		last := []share.ReachQuestion{{}} // unlike any result
-		for range s.cfg.Node.WatchLocalNetworks(ctx) {
-			limits, _ := s.cfg.Library.ListReachLimits() // if the catalog can't be read, the peer stops and reports that
+		for range n.WatchLocalNetworks(ctx) {
+			limits, _ := library.ListReachLimits() // if the catalog can't be read, the peer stops and reports that
 			isSame := slices.EqualFunc(limits, last, func(a, b share.ReachQuestion) bool { return a.Token == b.Token })
 			if !isSame && !yield(limits) {
 				return

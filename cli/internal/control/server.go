@@ -160,21 +160,19 @@ type Server struct {
 	Stays     *Stays
 	Settings  *SettingsServer
 
-	cfg         Config
-	started     time.Time
-	folder      *folder.Folder
-	links       *links.Server
-	groups      *groups.Server
-	findings    *metrics.Findings
-	offers      *offers.Server
-	jobs        *jobs.Server
-	neighbors   *neighborServer
-	contacts    *contactServer
-	reach       *reachChecker
-	health      *health.Peer
-	connections *connectionServer
-	routes      []api.Route  // the operations of the parts in this package
-	watchers    atomic.Int32 // number of clients of GET /events
+	cfg       Config
+	started   time.Time
+	folder    *folder.Folder
+	links     *links.Server
+	groups    *groups.Server
+	findings  *metrics.Findings
+	offers    *offers.Server
+	jobs      *jobs.Server
+	neighbors *neighborServer
+	reach     *reachChecker
+	health    *health.Peer
+	routes    []api.Route  // the operations of the parts in this package
+	watchers  atomic.Int32 // number of clients of GET /events
 
 }
 
@@ -213,16 +211,16 @@ func newServer(cfg Config) *Server {
 	s.Listeners = newListeners(cfg)
 	s.Tasks = newTasks(cfg)
 	s.Stays = newStays(cfg, s.Tasks)
-	s.connections = newConnectionServer(cfg, s.started)
+	connections := newConnectionServer(cfg, s.started)
 	s.health = newHealthChecks(cfg, s.folder)
-	s.reach = newReachChecker(cfg, s.health, s.connections.isConnecting)
-	s.Settings = newSettingsServer(cfg, s.folder, &s.Doors.Muted, s.connections, s.Stays)
-	s.contacts = newContactServer(cfg, s.Settings.readAlias)
-	s.neighbors = newNeighborServer(cfg, s.started, s.contacts.blocks.Next)
+	s.reach = newReachChecker(cfg, s.health, connections.isConnecting)
+	s.Settings = newSettingsServer(cfg, s.folder, &s.Doors.Muted, connections, s.Stays)
+	contacts := newContactServer(cfg, s.Settings.readAlias)
+	s.neighbors = newNeighborServer(cfg, s.started, contacts.blocks.Next)
 
 	s.links = links.New(links.Config{Contents: s.gatewayConfig(), Alias: s.Settings.readAlias, Home: cfg.Home, WebPage: cfg.WebPage, Folder: s.folder,
 		Machine: cfg.Machine, Log: cfg.Log, Explain: s.explainSearchError})
-	s.offers = offers.New(offers.Config{Node: cfg.Node, Library: cfg.Library, Folder: s.folder, Links: s.links, Peers: cfg.Peers, EnterNetwork: s.connections.dialPeersAndAwaitDHT, DialPeers: s.connections.dialPeers, Self: cfg.Node.ID(),
+	s.offers = offers.New(offers.Config{Node: cfg.Node, Library: cfg.Library, Folder: s.folder, Links: s.links, Peers: cfg.Peers, EnterNetwork: connections.dialPeersAndAwaitDHT, DialPeers: connections.dialPeers, Self: cfg.Node.ID(),
 		Flags:       s.reach.flagsToFindThisPeer,
 		TestNetwork: s.reach.testNetwork, Obstacles: s.reach.listCodeObstacles, AddLANHint: s.reach.addLANHint,
 		Members:     func(ctx context.Context) []peer.ID { return groups.OtherMembers(ctx, cfg.Node.ID(), cfg.Coord) },
@@ -239,12 +237,13 @@ func newServer(cfg Config) *Server {
 	s.routes = slices.Concat(
 		s.Listeners.routes(),
 		newStopServer(cfg, s.Listeners, s.Tasks, s.Stays).routes(),
-		s.connections.routes(),
+		connections.routes(),
 		s.reach.routes(),
 		newLastAudienceServer(cfg.Home).routes(),
 		s.Settings.routes(),
-		s.contacts.routes(),
+		contacts.routes(),
 		s.neighbors.routes(),
+		newStayServer(cfg, s.started, s.Stays, connections, contacts.findNeighborAlias).routes(),
 	)
 	return s
 }
@@ -347,7 +346,6 @@ func (s *Server) routeTable(ctx context.Context, g *errgroup.Group) []api.Route 
 		api.On("POST", pathFolders+"/elsewhere", api.Answers(s.saveElsewhere)),
 		api.On("GET", pathFile, s.serveLocalFile),
 		api.On("POST", pathShow, api.Answers(s.showInFileManager)),
-		api.On("POST", pathStay, api.Runs(s.serveStayRequest)),
 		api.On("POST", pathVerify, api.Runs(s.verifyAndRepair)).Listing("verified", "verified"),
 		api.On("POST", pathCollect, api.Answers(s.collectGarbage)),
 		api.On("GET", pathEntries, api.Streams(s.listEntries)).Listing("entries", ""),

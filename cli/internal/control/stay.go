@@ -12,6 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
 	"github.com/p2pshare/p2pshare/cli/internal/control/offers"
 	"github.com/p2pshare/p2pshare/cli/internal/fault"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/kit/chans"
 	"github.com/p2pshare/p2pshare/node/kit/retry"
 	"github.com/p2pshare/p2pshare/share"
@@ -102,16 +103,47 @@ const (
 	endedKept    = 100                    // how many ended uploads are kept for slow clients
 )
 
+// stayServer answers POST /stay. It records each request in Stays, and sends the events that the command asks for.
+type stayServer struct {
+	node        *node.Node
+	library     *share.Library
+	service     api.Service
+	temporary   bool
+	started     time.Time
+	stays       *Stays
+	connections *connectionServer
+	findAlias   func(peer.ID) string // returns the name that a peer gives itself, or ""
+}
+
+func newStayServer(cfg Config, started time.Time, stays *Stays, connections *connectionServer, findAlias func(peer.ID) string) *stayServer {
+	return &stayServer{
+		node:        cfg.Node,
+		library:     cfg.Library,
+		service:     cfg.Service,
+		temporary:   cfg.Temporary,
+		started:     started,
+		stays:       stays,
+		connections: connections,
+		findAlias:   findAlias,
+	}
+}
+
+func (s *stayServer) routes() []api.Route {
+	return []api.Route{
+		api.On("POST", pathStay, api.Runs(s.serveStayRequest)),
+	}
+}
+
 // serveStayRequest answers POST /stay.
-func (s *Server) serveStayRequest(r *http.Request, req StayRequest, out *api.Stream) (api.Event, error) {
-	if s.cfg.Service < api.ServiceServing {
+func (s *stayServer) serveStayRequest(r *http.Request, req StayRequest, out *api.Stream) (api.Event, error) {
+	if s.service < api.ServiceServing {
 		return nil, fault.Errorf(fault.Refused, "p2pshare runs for one command only, and serves nothing").WithHint("start p2pshare daemon")
 	}
 	if err := checkCommand(req.Command); err != nil {
 		return nil, err
 	}
 	if isAdding(&req) {
-		if err := s.cfg.Library.KeepCommand(req.Command, !s.cfg.Temporary); err != nil {
+		if err := s.library.KeepCommand(req.Command, !s.temporary); err != nil {
 			return nil, err
 		}
 	}
@@ -119,39 +151,39 @@ func (s *Server) serveStayRequest(r *http.Request, req StayRequest, out *api.Str
 	ctx := r.Context()
 	req.isOwn = api.NewTask(r).Own
 	api.DescribeTask(ctx, fault.OneLine(req.Activity), true)
-	s.Stays.changeStays(func(open []*StayRequest) []*StayRequest { return append(open, &req) })
-	defer s.Stays.changeStays(func(open []*StayRequest) []*StayRequest {
+	s.stays.changeStays(func(open []*StayRequest) []*StayRequest { return append(open, &req) })
+	defer s.stays.changeStays(func(open []*StayRequest) []*StayRequest {
 		return slices.DeleteFunc(open, func(other *StayRequest) bool { return other == &req })
 	})
 	if req.Mainline {
-		s.cfg.Node.UseMainline()
+		s.node.UseMainline()
 	}
-	if req.IPFS && s.cfg.Node.HasDHT() {
-		use := s.cfg.Node.UseIPFS
+	if req.IPFS && s.node.HasDHT() {
+		use := s.node.UseIPFS
 		if req.Shares {
-			use = s.cfg.Library.UseIPFS
+			use = s.library.UseIPFS
 		}
 		if err := s.connections.joinIPFS(ctx, use); err != nil {
 			return nil, err
 		}
 	}
 	if req.Command != "" {
-		req.Nearby = req.Nearby || !s.cfg.Library.GoesFar()
-		s.cfg.Library.BeginCommand(req.Command, !req.Nearby)
-		defer s.Stays.endCommand(req.Command)
+		req.Nearby = req.Nearby || !s.library.GoesFar()
+		s.library.BeginCommand(req.Command, !req.Nearby)
+		defer s.stays.endCommand(req.Command)
 	}
 	out.Begin(api.ContentTypeLines)
 	if api.WantsObject(r) { // such a client can't follow events
 		return &StayEnded{}, nil
 	}
 	s.streamStayEvents(ctx, &req, out)
-	out.Send(s.Stays.describeEnd())
+	out.Send(s.stays.describeEnd())
 	return nil, nil
 }
 
 // streamStayEvents sends the events of POST /stay until ctx ends.
-func (s *Server) streamStayEvents(ctx context.Context, req *StayRequest, out *api.Stream) {
-	library := s.cfg.Library
+func (s *stayServer) streamStayEvents(ctx context.Context, req *StayRequest, out *api.Stream) {
+	library := s.library
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	if req.Reports { // before the first event, so that the client misses nothing
@@ -193,43 +225,54 @@ func (s *Server) streamStayEvents(ctx context.Context, req *StayRequest, out *ap
 		})
 	}
 
-	for range retry.OnChange(ctx, s.Stays.changed.Next) {
-		out.Send(&Staying{Sharers: s.Stays.countOpen(isSharing), Nearby: req.Nearby})
+	for range retry.OnChange(ctx, s.stays.changed.Next) {
+		out.Send(&Staying{Sharers: s.stays.countOpen(isSharing), Nearby: req.Nearby})
+	}
+}
+
+// streamReachQuestions sends ReachQuestionsNow whenever the machine has moved, until ctx ends.
+func (s *stayServer) streamReachQuestions(ctx context.Context, out *api.Stream) {
+	hasMoved := false
+	for limits := range WatchReachLimits(ctx, s.node, s.library) {
+		if hasMoved {
+			out.Send(&ReachQuestionsNow{Questions: limits})
+		}
+		hasMoved = true
 	}
 }
 
 // keepExaminingShares looks for changed files of a command until ctx ends. It looks less often if there are many.
-func (s *Server) keepExaminingShares(ctx context.Context, command string) {
+func (s *stayServer) keepExaminingShares(ctx context.Context, command string) {
 	for rest := time.Second; chans.Await(ctx, time.After(rest)) == nil; {
 		began := time.Now()
-		s.cfg.Library.ExamineSharesOf(ctx, command) // if the catalog can't be read, the peer stops and reports that
+		s.library.ExamineSharesOf(ctx, command) // if the catalog can't be read, the peer stops and reports that
 		rest = min(max(time.Second, 100*time.Since(began)), time.Minute)
 	}
 }
 
 // newReachReporter returns a function that sends an event if the reach of links has changed since its last call.
-func (s *Server) newReachReporter(command string, out *api.Stream) func() {
+func (s *stayServer) newReachReporter(command string, out *api.Stream) func() {
 	last := share.LinkReach("")
 	return func() {
 		if time.Since(s.started) < reachSettles {
 			return
 		}
-		now := s.cfg.Library.ReachOf(share.Share{Term: AddTerms{Command: command}.term()})
+		now := s.library.ReachOf(share.Share{Term: AddTerms{Command: command}.term()})
 		if now != last {
 			last = now
-			s.Stays.recordReach(command, now)
+			s.stays.recordReach(command, now)
 			out.Send(&offers.Reach{Reach: now})
 		}
 	}
 }
 
 // newEmptiedReporter returns a function that sends Emptied if the shares have changed since its last call, and none is left.
-func (s *Server) newEmptiedReporter(out *api.Stream) func() {
-	revision := s.cfg.Library.Revision()
+func (s *stayServer) newEmptiedReporter(out *api.Stream) func() {
+	revision := s.library.Revision()
 	return func() {
-		if now := s.cfg.Library.Revision(); now != revision {
+		if now := s.library.Revision(); now != revision {
 			revision = now
-			if stats, err := s.cfg.Library.Stats(); err == nil && stats.Shares == 0 {
+			if stats, err := s.library.Stats(); err == nil && stats.Shares == 0 {
 				out.Send(&Emptied{})
 			}
 		}
@@ -237,13 +280,13 @@ func (s *Server) newEmptiedReporter(out *api.Stream) func() {
 }
 
 // newUploadsReporter returns a function that sends the event Uploads, unless nothing has moved since its last call.
-func (s *Server) newUploadsReporter(out *api.Stream) func() {
-	_, reported := s.Stays.uploadsEndedAfter(0)
+func (s *stayServer) newUploadsReporter(out *api.Stream) func() {
+	_, reported := s.stays.uploadsEndedAfter(0)
 	wasRunning := false
 	return func() {
 		var ended []share.Upload
-		ended, reported = s.Stays.uploadsEndedAfter(reported)
-		running, _ := s.cfg.Library.Uploads() // if the catalog can't be read, the peer stops and reports that
+		ended, reported = s.stays.uploadsEndedAfter(reported)
+		running, _ := s.library.Uploads() // if the catalog can't be read, the peer stops and reports that
 		if len(ended)+len(running) > 0 || wasRunning {
 			out.Send(&Uploads{Ended: s.describeUploads(ended), Running: s.describeUploads(running)})
 		}
@@ -252,9 +295,9 @@ func (s *Server) newUploadsReporter(out *api.Stream) func() {
 }
 
 // newCrowdsReporter returns a function that sends the event Crowds if it has changed since its last call.
-func (s *Server) newCrowdsReporter(out *api.Stream) func() {
+func (s *stayServer) newCrowdsReporter(out *api.Stream) func() {
 	list := func() []share.Crowd {
-		crowds, _ := s.cfg.Library.Crowds() // as in newUploadsReporter
+		crowds, _ := s.library.Crowds() // as in newUploadsReporter
 		for i := range crowds {
 			crowds[i].Downloaders = nil // their order is random
 		}
@@ -270,11 +313,11 @@ func (s *Server) newCrowdsReporter(out *api.Stream) func() {
 	}
 }
 
-func (s *Server) describeUploads(list []share.Upload) (all []PeerUpload) {
+func (s *stayServer) describeUploads(list []share.Upload) (all []PeerUpload) {
 	for _, u := range list {
-		one := PeerUpload{Peer: u.Peer, Alias: s.contacts.findNeighborAlias(u.Peer), ID: u.ID, Name: u.Name, Contents: u.Contents, Bytes: u.Bytes, Rate: u.Rate,
+		one := PeerUpload{Peer: u.Peer, Alias: s.findAlias(u.Peer), ID: u.ID, Name: u.Name, Contents: u.Contents, Bytes: u.Bytes, Rate: u.Rate,
 			Share: u.Share, ShareSize: u.ShareSize, Looked: u.OnlyLooked, FromOthers: u.FromOthers}
-		if whole, err := s.cfg.Library.Lookup(u.ID.String()); err == nil && len(whole) > 0 {
+		if whole, err := s.library.Lookup(u.ID.String()); err == nil && len(whole) > 0 {
 			one.Size = whole[0].Size
 		}
 		all = append(all, one)

@@ -170,7 +170,7 @@ func noteNews(ctx context.Context, con *console.Console, s *config.Settings, own
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	watching.Go(func() {
-		for now := range own.Control.WatchReachLimits(ctx) {
+		for now := range control.WatchReachLimits(ctx, own.Node, library) {
 			select {
 			case limits <- now:
 			case <-ctx.Done():
