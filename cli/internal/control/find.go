@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
-	"github.com/p2pshare/p2pshare/cli/internal/fault"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -74,7 +73,7 @@ func (s *Server) findShares(r *http.Request, out *api.Stream) error {
 	first := time.Duration(0)
 	trust, err := s.cfg.Library.Trust()
 	if err != nil {
-		return s.explainSearchError(err)
+		return s.hints.explainSearchError(err)
 	}
 	told := trust.Lookalikes()
 	o.Found = func(h share.Hit) {
@@ -94,7 +93,7 @@ func (s *Server) findShares(r *http.Request, out *api.Stream) error {
 		for i, why := range found.Partial {
 			out.NoteMessage(describeGap(report.Gap{Key: found.PartialKeys[i], Text: why}, err))
 		}
-		return s.explainNoHits(r.Context(), typed, err)
+		return s.hints.explainNoHits(r.Context(), typed, err)
 	}
 	out.Send(&Searched{Found: len(found.Hits), Asked: found.Asked, Messages: found.Messages, Seconds: api.Seconds(time.Since(start)),
 		Partial: len(found.Partial) > 0, Why: found.Partial, WhyKeys: found.PartialKeys, First: api.Seconds(first)})
@@ -111,20 +110,6 @@ func describeGap(gap report.Gap, err error) share.Message {
 		note = note.AsDetail()
 	}
 	return share.Message{Text: note.String(), Key: gap.Key, Parts: note}
-}
-
-// explainNoHits says what may help after a search without a result. If everybody has answered, no device is to blame.
-func (s *Server) explainNoHits(ctx context.Context, typed string, err error) *fault.Error {
-	e := s.explainWithSimilarNames(ctx, typed, err)
-	if e.Code != fault.NotFound || len(e.Similar) > 0 {
-		return e
-	}
-
-	e = e.WithHint("check the spelling, or try fewer words")
-	if errors.Is(err, report.ErrOnlyLocal) {
-		e = e.AddHint(fault.OtherNetworksRemedy)
-	}
-	return s.reach.addLANHint(err, e)
 }
 
 // Find searches for shares by words. During the search, it calls on(e) for each *Found, *Progress, *Note and

@@ -111,7 +111,7 @@ func (s *Server) followDir(r *http.Request, req FollowRequest, out *api.Stream) 
 		if made != "" {
 			os.Remove(made) // ignore the error: a directory that already has files must stay
 		}
-		return nil, s.explainSearchError(err)
+		return nil, s.hints.explainSearchError(err)
 	}
 	return newFollowedDir(f), nil
 }

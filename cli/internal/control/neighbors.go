@@ -459,7 +459,7 @@ func (s *Server) listDeviceOrFail(ctx context.Context, out *api.Stream, what sha
 	s.cfg.Library.CallDevice(ctx, name, peers)
 	device, err := s.cfg.Library.FindDevice(name)
 	if errors.Is(err, share.ErrNotFound) {
-		return s.explainDownloadError(ctx, what, notFound)
+		return s.hints.explainDownloadError(ctx, what, notFound)
 	}
 	if err != nil {
 		return err

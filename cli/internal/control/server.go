@@ -168,6 +168,7 @@ type Server struct {
 	findings  *metrics.Findings
 	offers    *offers.Server
 	jobs      *jobs.Server
+	hints     *explainer
 	neighbors *neighborServer
 	reach     *reachChecker
 	health    *health.Peer
@@ -217,9 +218,10 @@ func newServer(cfg Config) *Server {
 	s.Settings = newSettingsServer(cfg, s.folder, &s.Doors.Muted, connections, s.Stays)
 	contacts := newContactServer(cfg, s.Settings.readAlias)
 	s.neighbors = newNeighborServer(cfg, s.started, contacts.blocks.Next)
+	s.hints = newExplainer(cfg, s.groups, s.reach)
 
 	s.links = links.New(links.Config{Contents: s.gatewayConfig(), Alias: s.Settings.readAlias, Home: cfg.Home, WebPage: cfg.WebPage, Folder: s.folder,
-		Machine: cfg.Machine, Log: cfg.Log, Explain: s.explainSearchError})
+		Machine: cfg.Machine, Log: cfg.Log, Explain: s.hints.explainSearchError})
 	s.offers = offers.New(offers.Config{Node: cfg.Node, Library: cfg.Library, Folder: s.folder, Links: s.links, Peers: cfg.Peers, EnterNetwork: connections.dialPeersAndAwaitDHT, DialPeers: connections.dialPeers, Self: cfg.Node.ID(),
 		Flags:       s.reach.flagsToFindThisPeer,
 		TestNetwork: s.reach.testNetwork, Obstacles: s.reach.listCodeObstacles, AddLANHint: s.reach.addLANHint,
@@ -232,7 +234,7 @@ func newServer(cfg Config) *Server {
 			return s.neighbors.discoverNeighbors(ctx, netip.Prefix{})
 		}})
 	s.jobs = jobs.New(jobs.Config{Home: cfg.Home, Node: cfg.Node, Library: cfg.Library, Folder: s.folder, Offers: s.offers,
-		Serves: cfg.Service >= api.ServiceServing, Peers: cfg.Peers, Explain: s.explainDownloadError, Log: cfg.Log})
+		Serves: cfg.Service >= api.ServiceServing, Peers: cfg.Peers, Explain: s.hints.explainDownloadError, Log: cfg.Log})
 
 	s.routes = slices.Concat(
 		s.Listeners.routes(),

@@ -513,7 +513,7 @@ func (s *Server) listEntries(r *http.Request, out *api.Stream) error {
 			return s.listDeviceOrFail(r.Context(), out, what, peers, err)
 		}
 		if err != nil {
-			return s.explainDownloadError(r.Context(), what, err)
+			return s.hints.explainDownloadError(r.Context(), what, err)
 		}
 		if inside != "" && !strings.HasPrefix(string(e.Path)+"/", inside+"/") {
 			continue
@@ -529,7 +529,7 @@ func (s *Server) listEntries(r *http.Request, out *api.Stream) error {
 		}
 	}
 	if !isFound {
-		return s.explainDownloadError(r.Context(), what, &report.NotInsideError{Path: m.Inside})
+		return s.hints.explainDownloadError(r.Context(), what, &report.NotInsideError{Path: m.Inside})
 	}
 	return nil
 }

@@ -45,14 +45,14 @@ const (
 )
 
 // explainMissingPath names the newest version of a pin that has the path p, and says where it could not look.
-func (s *Server) explainMissingPath(ctx context.Context, what share.What, p share.Path, e *fault.Error) *fault.Error {
+func (x *explainer) explainMissingPath(ctx context.Context, what share.What, p share.Path, e *fault.Error) *fault.Error {
 	ctx, cancel := context.WithTimeout(ctx, historyWait)
 	defer cancel()
-	versions := s.listVersionsOf(ctx, what)
+	versions := x.listVersionsOf(ctx, what)
 	if len(versions) == 0 {
 		return e
 	}
-	found := s.searchVersions(ctx, versions, p)
+	found := x.searchVersions(ctx, versions, p)
 	if v := found.newest; v != nil {
 		request := nameVersion(*v, versions) + "/" + string(p)
 		e = e.WithHint("the version of %s has it: p2pshare get %s", formatVersionDate(v.At), fault.QuoteForShell(request))
@@ -70,15 +70,15 @@ func (s *Server) explainMissingPath(ctx context.Context, what share.What, p shar
 }
 
 // listVersionsOf returns nothing unless what is a pinned name, or a version of one. It ignores errors, because it serves a hint.
-func (s *Server) listVersionsOf(ctx context.Context, what share.What) []share.Indexed {
+func (x *explainer) listVersionsOf(ctx context.Context, what share.What) []share.Indexed {
 	mayBePin := what.ID.IsZero() && what.Publisher == "" && what.Petname == ""
-	if !mayBePin || s.cfg.Sealed == nil {
+	if !mayBePin || x.sealed == nil {
 		return nil
 	}
 	version, hasPrefix := what.AsVersion()
-	versions, _ := s.cfg.Sealed.Versions(ctx, what.Group, version.Name)
+	versions, _ := x.sealed.Versions(ctx, what.Group, version.Name)
 	if len(versions) == 0 && hasPrefix { // the digits are a part of the name
-		versions, _ = s.cfg.Sealed.Versions(ctx, what.Group, what.Name)
+		versions, _ = x.sealed.Versions(ctx, what.Group, what.Name)
 	}
 	return versions
 }
@@ -90,14 +90,14 @@ type pathSearch struct {
 	unread int            // number of versions that could not be read for another reason
 }
 
-func (s *Server) searchVersions(ctx context.Context, versions []share.Indexed, p share.Path) (found pathSearch) {
+func (x *explainer) searchVersions(ctx context.Context, versions []share.Indexed, p share.Path) (found pathSearch) {
 	for _, v := range versions {
 		if len(v.Copies) == 0 && !v.IsEarlier { // an earlier one is damaged, and has intact files
 			continue
 		}
 		err := v.Unopened
 		if err == nil {
-			_, err = s.cfg.Library.LookIn(ctx, share.MeantOf(v), p, share.OpenOptions{StallMax: listingWait})
+			_, err = x.library.LookIn(ctx, share.MeantOf(v), p, share.OpenOptions{StallMax: listingWait})
 		}
 		switch {
 		case err == nil:
