@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -47,10 +48,29 @@ type Searched struct {
 func (*Found) Event() string    { return "found" }
 func (*Searched) Event() string { return "searched" }
 
+// searchServer searches for shares, and lists their entries.
+type searchServer struct {
+	library   *share.Library
+	peers     []peer.AddrInfo // see Config.Peers
+	neighbors *neighborServer
+	hints     *explainer
+}
+
+func newSearchServer(cfg Config, neighbors *neighborServer, hints *explainer) *searchServer {
+	return &searchServer{library: cfg.Library, peers: cfg.Peers, neighbors: neighbors, hints: hints}
+}
+
+func (s *searchServer) routes() []api.Route {
+	return []api.Route{
+		api.On("GET", pathEntries, api.Streams(s.listEntries)).Listing("entries", ""),
+		api.On("GET", pathFind, api.Streams(s.findShares)).Listing("hits", ""),
+	}
+}
+
 // findShares answers GET /find, a search for shares by words. It sends a "found" event for each result as it
 // arrives, then a "searched" event, and then all results as lines of share.Hit, best first. If the search
 // fails, the last line is an error.
-func (s *Server) findShares(r *http.Request, out *api.Stream) error {
+func (s *searchServer) findShares(r *http.Request, out *api.Stream) error {
 	values := r.URL.Query()
 	q, err := share.ParseQuery(values["q"]...)
 	typed := strings.Join(values["q"], " ")
@@ -67,11 +87,11 @@ func (s *Server) findShares(r *http.Request, out *api.Stream) error {
 	if err != nil {
 		return err
 	}
-	o := share.SearchOptions{Peers: append(peers, s.cfg.Peers...), Typed: typed}
+	o := share.SearchOptions{Peers: append(peers, s.peers...), Typed: typed}
 	out.Begin(api.ContentTypeLines)
 	start := time.Now()
 	first := time.Duration(0)
-	trust, err := s.cfg.Library.Trust()
+	trust, err := s.library.Trust()
 	if err != nil {
 		return s.hints.explainSearchError(err)
 	}
@@ -88,7 +108,7 @@ func (s *Server) findShares(r *http.Request, out *api.Stream) error {
 	if values.Get("explain") == "true" {
 		o.Tried = out.Tried
 	}
-	found, err := s.cfg.Library.Search(r.Context(), q, o)
+	found, err := s.library.Search(r.Context(), q, o)
 	if err != nil {
 		for i, why := range found.Partial {
 			out.NoteMessage(describeGap(report.Gap{Key: found.PartialKeys[i], Text: why}, err))

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -450,37 +449,6 @@ func (b *neighborBrowser) sortedNeighbors() []*Neighbor {
 		return cmp.Or(strings.Compare(a.Name, b.Name), cmp.Compare(a.Peer, b.Peer))
 	})
 	return all
-}
-
-// listDeviceOrFail answers GET /entries for a name that no share has. If a device has that name, it lists the device's shares.
-// A share comes first, because any device can choose its name.
-func (s *Server) listDeviceOrFail(ctx context.Context, out *api.Stream, what share.What, peers []peer.AddrInfo, notFound error) error {
-	name := share.Escape(string(what.Name))
-	s.cfg.Library.CallDevice(ctx, name, peers)
-	device, err := s.cfg.Library.FindDevice(name)
-	if errors.Is(err, share.ErrNotFound) {
-		return s.hints.explainDownloadError(ctx, what, notFound)
-	}
-	if err != nil {
-		return err
-	}
-	shared, err := s.neighbors.fetchDeviceShares(ctx, device, name)
-	if err != nil {
-		return err
-	}
-	if len(shared.First) == 0 {
-		return fault.Errorf(fault.NotFound, "the device %s shares nothing with this one", name)
-	}
-	assumed := "these are the shares of the device " + name
-	if shared.More {
-		assumed = fmt.Sprintf("these are the newest %d shares of the device %s; p2pshare find searches all", len(shared.First), name)
-	}
-	var lines []*Listed
-	for _, one := range shared.First {
-		lines = append(lines, &Listed{Name: string(one.Name), ID: one.ID, Kind: one.Kind, Size: one.Size, Path: string(one.Name), State: stateRemote, Note: one.Note})
-	}
-	lines[0].Assumed = assumed
-	return api.SendLines(out, lines)
 }
 
 // DeviceShares is the answer of GET /device/shares.

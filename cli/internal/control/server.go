@@ -246,6 +246,7 @@ func newServer(cfg Config) *Server {
 		contacts.routes(),
 		s.neighbors.routes(),
 		newStayServer(cfg, s.started, s.Stays, connections, contacts.findNeighborAlias).routes(),
+		newSearchServer(cfg, s.neighbors, s.hints).routes(),
 	)
 	return s
 }
@@ -350,8 +351,6 @@ func (s *Server) routeTable(ctx context.Context, g *errgroup.Group) []api.Route 
 		api.On("POST", pathShow, api.Answers(s.showInFileManager)),
 		api.On("POST", pathVerify, api.Runs(s.verifyAndRepair)).Listing("verified", "verified"),
 		api.On("POST", pathCollect, api.Answers(s.collectGarbage)),
-		api.On("GET", pathEntries, api.Streams(s.listEntries)).Listing("entries", ""),
-		api.On("GET", pathFind, api.Streams(s.findShares)).Listing("hits", ""),
 		api.On("POST", pathTyped, api.Answers(judgeTyped)),
 		api.On("GET", pathDoctor, api.Lists(s.runDoctor)).Listing("findings", ""),
 		api.On("POST", pathFollow, api.Runs(s.followDir)),

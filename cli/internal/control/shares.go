@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"path"
 	"path/filepath"
 	"runtime/debug"
 	"strconv"
@@ -46,14 +45,6 @@ type RemoveRequest struct {
 	What string `json:"what"` // name, ID, link or absolute path of the share
 	// the text in "what" as an absolute path in the client's working directory. A share at that path wins over other meanings.
 	Path string `json:"path,omitempty"`
-}
-
-// EntriesRequest is the query of GET /entries: what, literal, peer (repeated), at.
-type EntriesRequest struct {
-	What    string
-	Literal bool
-	Peers   []string
-	At      time.Time
 }
 
 // Added describes a new share.
@@ -468,68 +459,4 @@ func (s *Server) withdrawFromOffers(ctx context.Context, removed share.Share) *O
 		return nil
 	}
 	return &OffersOfRemoved{Ended: ended, Open: open}
-}
-
-// stateRemote is the state of entries in a directory of another peer.
-const stateRemote = "remote"
-
-func selectByTimeInQuery(what share.What, text string) (share.What, error) {
-	if text == "" {
-		return what, nil
-	}
-	at, err := time.Parse(time.RFC3339, text)
-	if err != nil {
-		return what, fault.Errorf(fault.Usage, "at must be a time such as 2026-12-20T09:15:00Z")
-	}
-	return api.SelectByTime(what, at)
-}
-
-func (s *Server) listEntries(r *http.Request, out *api.Stream) error {
-	query := r.URL.Query()
-	peers, err := share.ParsePeers(query["peer"])
-	if err != nil {
-		return err
-	}
-	peers = append(peers, s.cfg.Peers...)
-	m, err := s.cfg.Library.Interpret(r.Context(), query.Get("what"), share.InterpretOptions{Literal: api.QueryFlag(r, "literal"), Peers: peers})
-	if err != nil {
-		return err
-	}
-	what, err := selectByTimeInQuery(m.What, query.Get("at"))
-	if err != nil {
-		return err
-	}
-	inside := string(m.Inside)
-	assumed := m.Doubt
-	version := ""
-	state := stateRemote
-	if here, _ := s.cfg.Library.Lookup(query.Get("what")); len(here) > 0 {
-		state = string(here[0].State)
-	}
-	out.Begin(api.ContentTypeLines)
-	isFound := inside == ""
-	for e, err := range s.cfg.Library.Entries(r.Context(), what, share.FindOptions{Peers: peers, Note: func(text string) { version = text }}) {
-		if errors.Is(err, share.ErrNotFound) && isBareName(what) && inside == "" && !api.QueryFlag(r, "literal") {
-			return s.listDeviceOrFail(r.Context(), out, what, peers, err)
-		}
-		if err != nil {
-			return s.hints.explainDownloadError(r.Context(), what, err)
-		}
-		if inside != "" && !strings.HasPrefix(string(e.Path)+"/", inside+"/") {
-			continue
-		}
-		isFound = true
-		err = out.SendLine(&Listed{Name: path.Base(string(e.Path)), ID: e.ID, Kind: e.Kind, Size: e.Size,
-			Path: string(e.Path), State: state, Executable: e.Executable, Assumed: assumed, Version: version})
-		assumed = ""
-		version = ""
-		out.AbortIfCutOff()
-		if err != nil {
-			return err
-		}
-	}
-	if !isFound {
-		return s.hints.explainDownloadError(r.Context(), what, &report.NotInsideError{Path: m.Inside})
-	}
-	return nil
 }
