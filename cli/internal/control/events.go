@@ -77,7 +77,7 @@ func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) {
 		s.cfg.Library.ExamineFollowed(ctx) // the event "follow" sends the result
 		return nil
 	})
-	every(offersEvery, api.Changed(out, "follow", func() any { return &Following{s.followedDirs()} }))
+	every(offersEvery, api.Changed(out, "follow", func() any { return &Following{describeFollowedDirs(s.cfg.Library)} }))
 	every(offersEvery, api.Changed(out, "sync", func() any { return &Syncing{s.syncedDirs()} }))
 	every(offersEvery, api.Changed(out, "activity", func() any { return s.jobs.DescribeActivity() }))
 	every(linksEvery, api.Changed(out, "links", func() any { return &links.LinksNow{Links: s.links.Lines()} }))

@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
 	"github.com/p2pshare/p2pshare/cli/internal/control/finding"
+	"github.com/p2pshare/p2pshare/cli/internal/control/folder"
 	"github.com/p2pshare/p2pshare/cli/internal/fault"
 	"github.com/p2pshare/p2pshare/node/kit/chans"
 	"github.com/p2pshare/p2pshare/share"
@@ -62,8 +63,29 @@ type Following struct {
 	Dirs []*FollowedDir `json:"dirs"`
 }
 
+// followServer begins, lists and ends the following of directories. The library keeps their state.
+type followServer struct {
+	library   *share.Library
+	folder    *folder.Folder
+	peers     []peer.AddrInfo // see Config.Peers
+	temporary bool
+	explain   func(error) *fault.Error // adds a hint to the error of a search
+}
+
+func newFollowServer(cfg Config, downloads *folder.Folder, explain func(error) *fault.Error) *followServer {
+	return &followServer{library: cfg.Library, folder: downloads, peers: cfg.Peers, temporary: cfg.Temporary, explain: explain}
+}
+
+func (s *followServer) routes() []api.Route {
+	return []api.Route{
+		api.On("POST", pathFollow, api.Runs(s.followDir)),
+		api.On("DELETE", pathFollow, api.Answers(s.unfollowDir)),
+		api.On("GET", pathFollow, api.Lists(s.listFollowed)).Listing("followed", ""),
+	}
+}
+
 // followDir answers POST /follow when the first update has ended, or immediately if the request is detached.
-func (s *Server) followDir(r *http.Request, req FollowRequest, out *api.Stream) (api.Event, error) {
+func (s *followServer) followDir(r *http.Request, req FollowRequest, out *api.Stream) (api.Event, error) {
 	if req.Accept {
 		return s.acceptFollowedUpdate(req.Dir)
 	}
@@ -86,7 +108,7 @@ func (s *Server) followDir(r *http.Request, req FollowRequest, out *api.Stream) 
 		what = share.What{ID: req.ID, Name: what.Name, Kind: share.KindDir, Peers: []peer.AddrInfo{{ID: what.Publisher}}}
 	}
 	if req.Dir == "" {
-		req.Dir, err = s.cfg.Library.FindFollowedDir(what, s.folder.Path())
+		req.Dir, err = s.library.FindFollowedDir(what, s.folder.Path())
 		if err != nil {
 			return nil, err
 		}
@@ -104,20 +126,20 @@ func (s *Server) followDir(r *http.Request, req FollowRequest, out *api.Stream) 
 	}
 	f, err := s.followOrExplain(r.Context(), what, cmp.Or(req.Dir, made), share.FollowOptions{Peers: peers, Detached: req.Detached, Progress: out.Progress})
 	if err == nil && f.Changed.IsZero() && errors.Is(f.Err, share.ErrNotPublished) { // probably a typo
-		_, err = s.cfg.Library.Unfollow(f.Dir)
+		_, err = s.library.Unfollow(f.Dir)
 		err = cmp.Or(err, f.Err)
 	}
 	if err != nil {
 		if made != "" {
 			os.Remove(made) // ignore the error: a directory that already has files must stay
 		}
-		return nil, s.hints.explainSearchError(err)
+		return nil, s.explain(err)
 	}
 	return newFollowedDir(f), nil
 }
 
 // interpretFollowed returns the directory of another peer or a group that a request means.
-func (s *Server) interpretFollowed(ctx context.Context, req FollowRequest, peers []peer.AddrInfo) (share.Meaning, error) {
+func (s *followServer) interpretFollowed(ctx context.Context, req FollowRequest, peers []peer.AddrInfo) (share.Meaning, error) {
 	if req.Refetch {
 		f, err := s.findFollowed(req.Dir)
 		if err != nil {
@@ -126,7 +148,7 @@ func (s *Server) interpretFollowed(ctx context.Context, req FollowRequest, peers
 		return share.Meaning{What: share.What{Name: f.Name, Publisher: f.Publisher, Group: f.Group}}, nil
 	}
 
-	m, err := s.cfg.Library.Interpret(ctx, req.What, share.InterpretOptions{Peers: slices.Concat(peers, s.cfg.Peers), KeepsLink: true})
+	m, err := s.library.Interpret(ctx, req.What, share.InterpretOptions{Peers: slices.Concat(peers, s.peers), KeepsLink: true})
 	switch {
 	case err != nil:
 		return m, err
@@ -141,9 +163,9 @@ func (s *Server) interpretFollowed(ctx context.Context, req FollowRequest, peers
 
 // followOrExplain is like Library.Follow. If the user's timeout is about to end and the directory was not found, it
 // returns the error of the search. The directory is then still followed.
-func (s *Server) followOrExplain(ctx context.Context, what share.What, dir string, o share.FollowOptions) (share.Followed, error) {
+func (s *followServer) followOrExplain(ctx context.Context, what share.What, dir string, o share.FollowOptions) (share.Followed, error) {
 	if _, limited := share.SearchDeadline(ctx); !limited || o.Detached || !what.ID.IsZero() {
-		return s.cfg.Library.Follow(ctx, what, dir, o)
+		return s.library.Follow(ctx, what, dir, o)
 	}
 	var search sync.WaitGroup
 	defer search.Wait()
@@ -151,14 +173,14 @@ func (s *Server) followOrExplain(ctx context.Context, what share.What, dir strin
 	defer cancel(nil)
 	isMissing := func(err error) bool { return errors.Is(err, share.ErrNotFound) || errors.Is(err, share.ErrUnreachable) }
 	search.Go(func() {
-		if _, err := s.cfg.Library.Find(ctx, what, share.FindOptions{Peers: o.Peers}); isMissing(err) {
+		if _, err := s.library.Find(ctx, what, share.FindOptions{Peers: o.Peers}); isMissing(err) {
 			end, _ := share.SearchDeadline(ctx)
 			chans.Await(ctx, time.After(time.Until(end))) // a daemon may still report that it waits for the directory
 			cancel(err)
 		}
 	})
-	f, err := s.cfg.Library.Follow(ctx, what, dir, o)
-	if err == nil && s.cfg.Temporary && isMissing(f.Err) { // the command would only wait for its timeout
+	f, err := s.library.Follow(ctx, what, dir, o)
+	if err == nil && s.temporary && isMissing(f.Err) { // the command would only wait for its timeout
 		search.Wait()
 		err = ctx.Err()
 	}
@@ -168,15 +190,15 @@ func (s *Server) followOrExplain(ctx context.Context, what share.What, dir strin
 	return f, err
 }
 
-func (s *Server) acceptFollowedUpdate(dir string) (api.Event, error) {
-	if err := s.cfg.Library.AcceptFollowed(dir); err != nil {
+func (s *followServer) acceptFollowedUpdate(dir string) (api.Event, error) {
+	if err := s.library.AcceptFollowed(dir); err != nil {
 		return nil, err
 	}
 	return s.findFollowed(dir)
 }
 
-func (s *Server) findFollowed(dir string) (*FollowedDir, error) {
-	for _, f := range s.followedDirs() {
+func (s *followServer) findFollowed(dir string) (*FollowedDir, error) {
+	for _, f := range describeFollowedDirs(s.library) {
 		if share.IsSamePlace(f.Dir, dir) {
 			return f, nil
 		}
@@ -185,8 +207,8 @@ func (s *Server) findFollowed(dir string) (*FollowedDir, error) {
 }
 
 // unfollowDir answers DELETE /follow.
-func (s *Server) unfollowDir(_ *http.Request, req FollowRequest) (api.Event, error) {
-	f, err := s.cfg.Library.Unfollow(req.Dir)
+func (s *followServer) unfollowDir(_ *http.Request, req FollowRequest) (api.Event, error) {
+	f, err := s.library.Unfollow(req.Dir)
 	if err != nil {
 		return nil, err
 	}
@@ -194,14 +216,14 @@ func (s *Server) unfollowDir(_ *http.Request, req FollowRequest) (api.Event, err
 }
 
 // listFollowed answers GET /follow.
-func (s *Server) listFollowed(r *http.Request) ([]*FollowedDir, error) {
-	s.cfg.Library.ExamineFollowed(r.Context())
-	return s.followedDirs(), nil
+func (s *followServer) listFollowed(r *http.Request) ([]*FollowedDir, error) {
+	s.library.ExamineFollowed(r.Context())
+	return describeFollowedDirs(s.library), nil
 }
 
-func (s *Server) followedDirs() []*FollowedDir {
+func describeFollowedDirs(library *share.Library) []*FollowedDir {
 	dirs := []*FollowedDir{}
-	for _, f := range s.cfg.Library.Following() {
+	for _, f := range library.Following() {
 		dirs = append(dirs, newFollowedDir(f))
 	}
 	return dirs

@@ -168,7 +168,6 @@ type Server struct {
 	findings  *metrics.Findings
 	offers    *offers.Server
 	jobs      *jobs.Server
-	hints     *explainer
 	neighbors *neighborServer
 	reach     *reachChecker
 	health    *health.Peer
@@ -218,10 +217,10 @@ func newServer(cfg Config) *Server {
 	s.Settings = newSettingsServer(cfg, s.folder, &s.Doors.Muted, connections, s.Stays)
 	contacts := newContactServer(cfg, s.Settings.readAlias)
 	s.neighbors = newNeighborServer(cfg, s.started, contacts.blocks.Next)
-	s.hints = newExplainer(cfg, s.groups, s.reach)
+	hints := newExplainer(cfg, s.groups, s.reach)
 
 	s.links = links.New(links.Config{Contents: s.gatewayConfig(), Alias: s.Settings.readAlias, Home: cfg.Home, WebPage: cfg.WebPage, Folder: s.folder,
-		Machine: cfg.Machine, Log: cfg.Log, Explain: s.hints.explainSearchError})
+		Machine: cfg.Machine, Log: cfg.Log, Explain: hints.explainSearchError})
 	s.offers = offers.New(offers.Config{Node: cfg.Node, Library: cfg.Library, Folder: s.folder, Links: s.links, Peers: cfg.Peers, EnterNetwork: connections.dialPeersAndAwaitDHT, DialPeers: connections.dialPeers, Self: cfg.Node.ID(),
 		Flags:       s.reach.flagsToFindThisPeer,
 		TestNetwork: s.reach.testNetwork, Obstacles: s.reach.listCodeObstacles, AddLANHint: s.reach.addLANHint,
@@ -234,7 +233,7 @@ func newServer(cfg Config) *Server {
 			return s.neighbors.discoverNeighbors(ctx, netip.Prefix{})
 		}})
 	s.jobs = jobs.New(jobs.Config{Home: cfg.Home, Node: cfg.Node, Library: cfg.Library, Folder: s.folder, Offers: s.offers,
-		Serves: cfg.Service >= api.ServiceServing, Peers: cfg.Peers, Explain: s.hints.explainDownloadError, Log: cfg.Log})
+		Serves: cfg.Service >= api.ServiceServing, Peers: cfg.Peers, Explain: hints.explainDownloadError, Log: cfg.Log})
 
 	s.routes = slices.Concat(
 		s.Listeners.routes(),
@@ -246,7 +245,8 @@ func newServer(cfg Config) *Server {
 		contacts.routes(),
 		s.neighbors.routes(),
 		newStayServer(cfg, s.started, s.Stays, connections, contacts.findNeighborAlias).routes(),
-		newSearchServer(cfg, s.neighbors, s.hints).routes(),
+		newSearchServer(cfg, s.neighbors, hints).routes(),
+		newFollowServer(cfg, s.folder, hints.explainSearchError).routes(),
 	)
 	return s
 }
@@ -353,9 +353,6 @@ func (s *Server) routeTable(ctx context.Context, g *errgroup.Group) []api.Route 
 		api.On("POST", pathCollect, api.Answers(s.collectGarbage)),
 		api.On("POST", pathTyped, api.Answers(judgeTyped)),
 		api.On("GET", pathDoctor, api.Lists(s.runDoctor)).Listing("findings", ""),
-		api.On("POST", pathFollow, api.Runs(s.followDir)),
-		api.On("DELETE", pathFollow, api.Answers(s.unfollowDir)),
-		api.On("GET", pathFollow, api.Lists(s.listFollowed)).Listing("followed", ""),
 		api.On("POST", pathSync, api.Runs(s.serveSyncRequest)),
 		api.On("DELETE", pathSync, api.Answers(s.stopSyncing)),
 		api.On("GET", pathSync, api.Lists(s.listSynced)).Listing("synced", ""),
