@@ -84,7 +84,7 @@ func (s *Server) examineFolders(followed []share.Followed) (findings []Finding) 
 	for _, f := range followed {
 		findings = append(findings, ExamineFollowedFiles(f)...)
 	}
-	for _, d := range s.syncedDirs() {
+	for _, d := range describeSyncedDirs(s.cfg.Library, s.reach) {
 		findings = append(findings, examineSynced(d, time.Now())...)
 	}
 	return findings

@@ -247,6 +247,7 @@ func newServer(cfg Config) *Server {
 		newStayServer(cfg, s.started, s.Stays, connections, contacts.findNeighborAlias).routes(),
 		newSearchServer(cfg, s.neighbors, hints).routes(),
 		newFollowServer(cfg, s.folder, hints.explainSearchError).routes(),
+		newSyncServer(cfg, s.folder, s.offers, s.reach).routes(),
 	)
 	return s
 }
@@ -353,9 +354,6 @@ func (s *Server) routeTable(ctx context.Context, g *errgroup.Group) []api.Route 
 		api.On("POST", pathCollect, api.Answers(s.collectGarbage)),
 		api.On("POST", pathTyped, api.Answers(judgeTyped)),
 		api.On("GET", pathDoctor, api.Lists(s.runDoctor)).Listing("findings", ""),
-		api.On("POST", pathSync, api.Runs(s.serveSyncRequest)),
-		api.On("DELETE", pathSync, api.Answers(s.stopSyncing)),
-		api.On("GET", pathSync, api.Lists(s.listSynced)).Listing("synced", ""),
 		api.On("GET", pathStatus, api.Objects(s.getStatus)),
 		api.On("GET", api.PathID, api.Objects(func(*http.Request) (*api.Hello, error) { return s.helloEvent(), nil })),
 		api.On("GET", pathEvents, s.streamEvents),

@@ -10,6 +10,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
+	"github.com/p2pshare/p2pshare/cli/internal/control/folder"
 	"github.com/p2pshare/p2pshare/cli/internal/control/offers"
 	"github.com/p2pshare/p2pshare/cli/internal/fault"
 	"github.com/p2pshare/p2pshare/share"
@@ -93,29 +94,54 @@ func NewSyncedDir(f share.Synced) *SyncedDir {
 	return d
 }
 
-func (s *Server) describeSynced(f share.Synced) *SyncedDir {
+// describeSynced returns the report of a folder, with the reach of its code.
+func describeSynced(f share.Synced, library *share.Library, reach *reachChecker) *SyncedDir {
 	d := NewSyncedDir(f)
 	if f.Code != "" {
-		d.Reach, d.Flags = s.cfg.Library.ReachOfCode(f.Code), s.reach.flagsToFindThisPeer()
-		d.Obstacles = s.reach.listCodeObstacles(d.Reach)
+		d.Reach, d.Flags = library.ReachOfCode(f.Code), reach.flagsToFindThisPeer()
+		d.Obstacles = reach.listCodeObstacles(d.Reach)
 	}
 	return d
 }
 
-func (s *Server) syncedDirs() []*SyncedDir {
+func describeSyncedDirs(library *share.Library, reach *reachChecker) []*SyncedDir {
 	dirs := []*SyncedDir{}
-	for _, f := range s.cfg.Library.Syncing() {
-		dirs = append(dirs, s.describeSynced(f))
+	for _, f := range library.Syncing() {
+		dirs = append(dirs, describeSynced(f, library, reach))
 	}
 	return dirs
 }
 
+// syncServer begins, changes, lists and ends the syncing of folders. The library keeps their state.
+type syncServer struct {
+	library *share.Library
+	folder  *folder.Folder
+	peers   []peer.AddrInfo // see Config.Peers
+	service api.Service
+	offers  *offers.Server // searches for the device that has made a code
+	reach   *reachChecker
+}
+
+func newSyncServer(cfg Config, downloads *folder.Folder, offerServer *offers.Server, reach *reachChecker) *syncServer {
+	return &syncServer{library: cfg.Library, folder: downloads, peers: cfg.Peers, service: cfg.Service, offers: offerServer, reach: reach}
+}
+
+func (s *syncServer) routes() []api.Route {
+	return []api.Route{
+		api.On("POST", pathSync, api.Runs(s.serveSyncRequest)),
+		api.On("DELETE", pathSync, api.Answers(s.stopSyncing)),
+		api.On("GET", pathSync, api.Lists(s.listSynced)).Listing("synced", ""),
+	}
+}
+
 // listSynced answers GET /sync.
-func (s *Server) listSynced(*http.Request) ([]*SyncedDir, error) { return s.syncedDirs(), nil }
+func (s *syncServer) listSynced(*http.Request) ([]*SyncedDir, error) {
+	return describeSyncedDirs(s.library, s.reach), nil
+}
 
 // serveSyncRequest answers POST /sync. Unless the request is detached, the answer comes when the folder is up to date,
 // has to wait, or needs a decision of the user.
-func (s *Server) serveSyncRequest(r *http.Request, req SyncRequest, out *api.Stream) (api.Event, error) {
+func (s *syncServer) serveSyncRequest(r *http.Request, req SyncRequest, out *api.Stream) (api.Event, error) {
 	if err := req.checkFields(); err != nil {
 		return nil, err
 	}
@@ -128,7 +154,7 @@ func (s *Server) serveSyncRequest(r *http.Request, req SyncRequest, out *api.Str
 	if req.Pause || req.Resume {
 		return s.setSyncPause(req)
 	}
-	if s.cfg.Service < api.ServiceServing {
+	if s.service < api.ServiceServing {
 		return nil, fault.Errorf(fault.Refused, "p2pshare runs for one command only, and syncs nothing").WithHint("start p2pshare daemon")
 	}
 	api.DescribeTask(r.Context(), "syncing a folder", req.Code == "" && req.Answer == "") // a code and an answer work only once
@@ -141,16 +167,16 @@ func (s *Server) serveSyncRequest(r *http.Request, req SyncRequest, out *api.Str
 		f, err = s.joinSyncedFolder(r.Context(), req, o, out)
 	case req.Settle:
 		out.Begin(api.ContentTypeLines)
-		f, err = s.cfg.Library.SettleSync(r.Context(), req.Dir, req.Since, o)
+		f, err = s.library.SettleSync(r.Context(), req.Dir, req.Since, o)
 	case req.Answer != "":
 		out.Begin(api.ContentTypeLines)
-		f, err = s.cfg.Library.AnswerSync(r.Context(), req.Dir, share.SyncAnswer(req.Answer), o)
+		f, err = s.library.AnswerSync(r.Context(), req.Dir, share.SyncAnswer(req.Answer), o)
 		if e := fault.Of(err); e != nil && e.Key == report.KeySyncNoQuestion && req.Answer == string(share.SyncRestore) {
 			err = e.WithHint("p2pshare sync --undo FILE brings a deleted or overwritten file back, and p2pshare sync --history DIR lists the changes")
 		}
 	default:
 		out.Begin(api.ContentTypeLines)
-		f, err = s.cfg.Library.Sync(r.Context(), req.Dir, o)
+		f, err = s.library.Sync(r.Context(), req.Dir, o)
 	}
 	if err != nil {
 		return nil, err
@@ -158,7 +184,7 @@ func (s *Server) serveSyncRequest(r *http.Request, req SyncRequest, out *api.Str
 	if f.Code != "" {
 		s.reach.testNetwork(r.Context())
 	}
-	return s.describeSynced(f), nil
+	return describeSynced(f, s.library, s.reach), nil
 }
 
 func (req SyncRequest) checkFields() error {
@@ -180,7 +206,7 @@ func (req SyncRequest) checkFields() error {
 	return nil
 }
 
-func (s *Server) joinSyncedFolder(ctx context.Context, req SyncRequest, o share.SyncOptions, out *api.Stream) (f share.Synced, err error) {
+func (s *syncServer) joinSyncedFolder(ctx context.Context, req SyncRequest, o share.SyncOptions, out *api.Stream) (f share.Synced, err error) {
 	link, err := share.ParseCodeLink(req.Code)
 	if err != nil {
 		return f, err
@@ -189,7 +215,7 @@ func (s *Server) joinSyncedFolder(ctx context.Context, req SyncRequest, o share.
 	if err != nil {
 		return f, err
 	}
-	o.Peers = slices.Concat(link.Peers, peers, s.cfg.Peers)
+	o.Peers = slices.Concat(link.Peers, peers, s.peers)
 	if req.Dir == "" {
 		o.Parent, err = s.folder.MakeOwn()
 		if err != nil {
@@ -200,42 +226,42 @@ func (s *Server) joinSyncedFolder(ctx context.Context, req SyncRequest, o share.
 	o.Missed = offers.WarnOfMisses(func(w *api.Warning) { out.Send(w) })
 	err = s.offers.Search(ctx, link.Code, out.Note, func(wait time.Duration) (err error) {
 		o.SearchMax = wait
-		f, err = s.cfg.Library.JoinSync(ctx, link.Code, req.Dir, o)
+		f, err = s.library.JoinSync(ctx, link.Code, req.Dir, o)
 		return err
 	})
 	return f, err
 }
 
-func (s *Server) setSyncPause(req SyncRequest) (_ api.Event, err error) {
+func (s *syncServer) setSyncPause(req SyncRequest) (_ api.Event, err error) {
 	var f share.Synced
 	if req.Pause {
-		f, err = s.cfg.Library.PauseSync(req.Dir, time.Duration(req.PauseFor*float64(time.Second)))
+		f, err = s.library.PauseSync(req.Dir, time.Duration(req.PauseFor*float64(time.Second)))
 	} else {
-		f, err = s.cfg.Library.ResumeSync(req.Dir)
+		f, err = s.library.ResumeSync(req.Dir)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return s.describeSynced(f), nil
+	return describeSynced(f, s.library, s.reach), nil
 }
 
-func (s *Server) dismissFormerDevice(req SyncRequest) (api.Event, error) {
-	f, err := s.cfg.Library.DismissFormerDevice(req.Dir, req.Dismiss)
+func (s *syncServer) dismissFormerDevice(req SyncRequest) (api.Event, error) {
+	f, err := s.library.DismissFormerDevice(req.Dir, req.Dismiss)
 	if err != nil {
 		return nil, err
 	}
-	return s.describeSynced(f), nil
+	return describeSynced(f, s.library, s.reach), nil
 }
 
 // ValueSoleFiles is in the values of the refusal that SyncRequest.Yes overrides.
 const ValueSoleFiles = "sole_files"
 
 // checkNoSoleFiles refuses to let a device leave a folder with files that the others may lack. device is empty for this one.
-func (s *Server) checkNoSoleFiles(ctx context.Context, req SyncRequest, device string) error {
+func (s *syncServer) checkNoSoleFiles(ctx context.Context, req SyncRequest, device string) error {
 	if req.Yes {
 		return nil
 	}
-	files, _ := s.cfg.Library.CountSoleFiles(ctx, req.Dir, device) // the request itself reports an unknown folder or device
+	files, _ := s.library.CountSoleFiles(ctx, req.Dir, device) // the request itself reports an unknown folder or device
 	if files == 0 {
 		return ctx.Err()
 	}
@@ -246,29 +272,29 @@ func (s *Server) checkNoSoleFiles(ctx context.Context, req SyncRequest, device s
 		WithHint("first run p2pshare sync --fetch with the path of the folder on a device that stays, or add --yes, or the field yes in the API")
 }
 
-func (s *Server) removeSyncedDevice(ctx context.Context, req SyncRequest) (api.Event, error) {
+func (s *syncServer) removeSyncedDevice(ctx context.Context, req SyncRequest) (api.Event, error) {
 	if err := s.checkNoSoleFiles(ctx, req, req.Remove); err != nil {
 		return nil, err
 	}
 
-	device, err := s.cfg.Library.RemoveFromSync(ctx, req.Dir, req.Remove)
+	device, err := s.library.RemoveFromSync(ctx, req.Dir, req.Remove)
 	if e := fault.Of(err); e != nil && (e.Kind == fault.KindNotFound || e.Kind == fault.KindNoSuchPeer) {
 		return nil, e.WithHint("p2pshare sync lists the devices of each folder").OfKind("no_such_device")
 	}
 	if err != nil {
 		return nil, err
 	}
-	f, err := s.cfg.Library.DescribeSync(req.Dir)
+	f, err := s.library.DescribeSync(req.Dir)
 	if err != nil {
 		return nil, err
 	}
-	d := s.describeSynced(f)
+	d := describeSynced(f, s.library, s.reach)
 	d.Removed = &device
 	return d, nil
 }
 
 // stopSyncing answers DELETE /sync.
-func (s *Server) stopSyncing(r *http.Request, req SyncRequest) (api.Event, error) {
+func (s *syncServer) stopSyncing(r *http.Request, req SyncRequest) (api.Event, error) {
 	if err := (SyncRequest{Dir: req.Dir}).checkFields(); err != nil {
 		return nil, err
 	}
@@ -276,10 +302,10 @@ func (s *Server) stopSyncing(r *http.Request, req SyncRequest) (api.Event, error
 		return nil, err
 	}
 
-	f, err := s.cfg.Library.StopSync(r.Context(), req.Dir)
+	f, err := s.library.StopSync(r.Context(), req.Dir)
 	if err != nil {
 		return nil, err
 	}
 	f.Code, f.Expires = "", time.Time{} // the code has ended
-	return s.describeSynced(f), nil
+	return describeSynced(f, s.library, s.reach), nil
 }

@@ -2,6 +2,7 @@ package control
 
 import (
 	"errors"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -187,6 +188,25 @@ func TestFindingsKnowAllQuestions(t *testing.T) {
 	for key := range syncQuestions {
 		if !(Finding{Key: key}).IsSyncQuestion() {
 			t.Errorf("%s is not taken for a question", key)
+		}
+	}
+}
+
+func TestOnlyAServingPeerBeginsToSync(t *testing.T) {
+	cfg := openOffline(t)
+	req := SyncRequest{Dir: t.TempDir(), Detached: true}
+	r := httptest.NewRequest("POST", pathSync, nil)
+
+	for _, step := range []struct {
+		service api.Service
+		folders int
+	}{{api.ServiceHome, 0}, {api.ServiceServing, 1}} {
+		cfg.Service = step.service
+		s := newSyncServer(cfg, newTestFolder(cfg), nil, newTestReachChecker(cfg))
+
+		_, err := s.serveSyncRequest(r, req, api.NewStream(httptest.NewRecorder(), r, api.ContentTypeLines))
+		if dirs := must(s.listSynced(r))(t); len(dirs) != step.folders {
+			t.Errorf("service %v: %d folders are synced (%v), want %d", step.service, len(dirs), err, step.folders)
 		}
 	}
 }
