@@ -168,6 +168,7 @@ type Server struct {
 	findings  *metrics.Findings
 	offers    *offers.Server
 	jobs      *jobs.Server
+	terms     *termsChecker
 	neighbors *neighborServer
 	reach     *reachChecker
 	health    *health.Peer
@@ -218,6 +219,7 @@ func newServer(cfg Config) *Server {
 	contacts := newContactServer(cfg, s.Settings.readAlias)
 	s.neighbors = newNeighborServer(cfg, s.started, contacts.blocks.Next)
 	hints := newExplainer(cfg, s.groups, s.reach)
+	s.terms = newTermsChecker(cfg)
 
 	s.links = links.New(links.Config{Contents: s.gatewayConfig(), Alias: s.Settings.readAlias, Home: cfg.Home, WebPage: cfg.WebPage, Folder: s.folder,
 		Machine: cfg.Machine, Log: cfg.Log, Explain: hints.explainSearchError})

@@ -80,7 +80,7 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 	if i := slices.IndexFunc(req.Paths, func(p string) bool { return !filepath.IsAbs(p) }); i >= 0 {
 		return nil, localfiles.RelativePathError(req.Paths[i])
 	}
-	terms, err := s.checkTerms(req.AddTerms, req.Paths...)
+	terms, err := s.terms.checkTerms(req.AddTerms, req.Paths...)
 	if err := cmp.Or(err, api.CheckPage(req.WebPage)); err != nil {
 		return nil, err
 	}
@@ -106,7 +106,7 @@ func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream)
 		out.SendLater(&AddOutcome{Path: path, Added: added})
 	}
 	hasOwnOptions := func(path string) bool {
-		o, kept, err := s.applyTerms(terms, path, share.AddOptions{Scope: req.Scope})
+		o, kept, err := s.terms.applyTerms(terms, path, share.AddOptions{Scope: req.Scope})
 		continuesOther := o.MovedFrom != "" || req.Continues != ""
 		return kept != "" || err != nil || continuesOther || o.Area != terms.chooseArea(req.Scope)
 	}

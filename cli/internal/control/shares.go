@@ -211,7 +211,7 @@ func (s *Server) addShare(r *http.Request, req AddRequest, out *api.Stream) (api
 	if !filepath.IsAbs(req.Path) {
 		return nil, localfiles.RelativePathError(req.Path)
 	}
-	terms, err := s.checkTerms(req.AddTerms, req.Path)
+	terms, err := s.terms.checkTerms(req.AddTerms, req.Path)
 	if err := cmp.Or(err, api.CheckPage(req.WebPage)); err != nil {
 		return nil, err
 	}
@@ -257,7 +257,7 @@ func (s *Server) sharePath(ctx context.Context, req AddRequest, terms checkedTer
 	if err != nil {
 		return nil, err
 	}
-	options, kept, err := s.applyTerms(terms, req.Path, share.AddOptions{
+	options, kept, err := s.terms.applyTerms(terms, req.Path, share.AddOptions{
 		Name:        req.Name,
 		Hidden:      req.Hidden,
 		Exclude:     req.Exclude,

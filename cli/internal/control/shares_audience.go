@@ -25,7 +25,7 @@ func (*AudienceChanged) Event() string { return "audience" }
 
 func (s *Server) changeAudience(r *http.Request, req AudienceRequest, out *api.Stream) (api.Event, error) {
 	library := s.cfg.Library
-	terms, err := s.checkTerms(AddTerms{}, req.Path)
+	terms, err := s.terms.checkTerms(AddTerms{}, req.Path)
 	if err != nil {
 		return nil, err
 	}

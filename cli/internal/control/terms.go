@@ -10,6 +10,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
 	"github.com/p2pshare/p2pshare/cli/internal/control/offers"
 	"github.com/p2pshare/p2pshare/cli/internal/fault"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -87,26 +88,39 @@ type checkedTerms struct {
 	earlier    share.Earlier
 }
 
-func (s *Server) checkTerms(t AddTerms, paths ...string) (checkedTerms, error) {
-	library := s.cfg.Library
+// termsChecker turns the terms of a request into the options of a share. It keeps the restrictions of earlier shares.
+type termsChecker struct {
+	node        *node.Node
+	library     *share.Library
+	service     api.Service
+	temporary   bool
+	sharesGoFar bool // see Config.SharesGoFar
+}
+
+func newTermsChecker(cfg Config) *termsChecker {
+	return &termsChecker{node: cfg.Node, library: cfg.Library, service: cfg.Service, temporary: cfg.Temporary, sharesGoFar: cfg.SharesGoFar}
+}
+
+func (c *termsChecker) checkTerms(t AddTerms, paths ...string) (checkedTerms, error) {
+	library := c.library
 	err := t.check()
 
-	if !s.cfg.Temporary { // a daemon takes the shares over
+	if !c.temporary { // a daemon takes the shares over
 		t.Command = ""
 	}
 	t.OnlyUnnamed = t.OnlyUnnamed || t.IfRestricted == ""
 
 	checked := checkedTerms{AddTerms: t, here: library.AreaHere(), earlier: library.ReadEarlier(paths...)}
 	checked.reachesFar = library.ReachesFar(t.term())
-	if s.cfg.Service == api.ServiceHome {
-		checked.reachesFar = s.cfg.SharesGoFar || s.cfg.Node.IsOnPublicNetwork()
+	if c.service == api.ServiceHome {
+		checked.reachesFar = c.sharesGoFar || c.node.IsOnPublicNetwork()
 	}
 	return checked, err
 }
 
 // applyTerms completes the options with which a path is added. It also describes the restrictions that it has kept.
-func (s *Server) applyTerms(t checkedTerms, path string, o share.AddOptions) (_ share.AddOptions, kept string, err error) {
-	library := s.cfg.Library
+func (c *termsChecker) applyTerms(t checkedTerms, path string, o share.AddOptions) (_ share.AddOptions, kept string, err error) {
+	library := c.library
 	o.DropRestrictions = true // the result has all that must stay
 	o.Term = t.term()
 	continued, continues := library.FindShareAt(t.Continues)
@@ -120,7 +134,7 @@ func (s *Server) applyTerms(t checkedTerms, path string, o share.AddOptions) (_ 
 		o.MovedFrom = from
 	}
 	if !t.DropRestrictions {
-		o, kept, err = s.keepRestrictions(t, old, place, o)
+		o, kept, err = c.keepRestrictions(t, old, place, o)
 		if err != nil {
 			return o, "", err
 		}
@@ -129,7 +143,7 @@ func (s *Server) applyTerms(t checkedTerms, path string, o share.AddOptions) (_ 
 	if continues {
 		old = continued
 	}
-	o.Area, err = s.continueArea(t, old, path, o.Scope)
+	o.Area, err = c.continueArea(t, old, path, o.Scope)
 	if err != nil || !t.RefuseTakenName {
 		return o, kept, err
 	}
@@ -143,8 +157,8 @@ func (s *Server) applyTerms(t checkedTerms, path string, o share.AddOptions) (_ 
 
 // keepRestrictions returns o with the restrictions of old that it lacks, and describes them. It refuses the request if that asks for
 // a refusal, or if the share would be for this device only.
-func (s *Server) keepRestrictions(t checkedTerms, old share.Share, place string, o share.AddOptions) (_ share.AddOptions, kept string, _ error) {
-	library := s.cfg.Library
+func (c *termsChecker) keepRestrictions(t checkedTerms, old share.Share, place string, o share.AddOptions) (_ share.AddOptions, kept string, _ error) {
+	library := c.library
 	if t.AddsPeople && o.Scope.To != "" {
 		o.Scope = o.Scope.LimitTo(slices.Concat(old.Scope.People(), o.Scope.People())...)
 	}
@@ -166,8 +180,8 @@ func (s *Server) keepRestrictions(t checkedTerms, old share.Share, place string,
 }
 
 // continueArea returns the area of a share that replaces old. It is wider than that of old only if the request says so.
-func (s *Server) continueArea(t checkedTerms, old share.Share, path string, scope share.Scope) (share.Area, error) {
-	library := s.cfg.Library
+func (c *termsChecker) continueArea(t checkedTerms, old share.Share, path string, scope share.Scope) (share.Area, error) {
+	library := c.library
 	area, isLimited := t.earlier.FindArea(old, scope)
 	switch {
 	case t.Continues != "" && !isLimited && old.Path != "" && old.Scope.To == "":
