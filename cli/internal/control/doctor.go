@@ -68,7 +68,7 @@ func (s *Server) examineShares(ctx context.Context, most health.Effort, visit fu
 		}
 		visit(sh)
 		var watch finding.Cause
-		if w := s.describeWatchState(sh); w != nil && w.Running {
+		if w := describeWatchState(s.cfg.Library, sh); w != nil && w.Running {
 			watch = finding.Cause{Key: w.ProblemKey, Text: w.Problem}
 		}
 		shares.Add(sh, s.cfg.Library.StandingOf(sh), watch)

@@ -62,18 +62,18 @@ func checkExtension(to share.Extension) error {
 }
 
 // getReachQuestions answers GET /shares/reach.
-func (s *Server) getReachQuestions(r *http.Request) (*ReachQuestions, error) {
+func (s *shareServer) getReachQuestions(r *http.Request) (*ReachQuestions, error) {
 	answer := &ReachQuestions{Questions: []share.ReachQuestion{}}
 	to := share.Extension(r.URL.Query().Get("to"))
 	if to == "" {
-		open, err := s.cfg.Library.OpenReachQuestions()
+		open, err := s.library.OpenReachQuestions()
 		answer.Questions = append(answer.Questions, open...)
 		return answer, err
 	}
 	if err := checkExtension(to); err != nil {
 		return nil, err
 	}
-	q, err := s.cfg.Library.ReachQuestionAbout(to, api.QueryFlag(r, "declined"))
+	q, err := s.library.ReachQuestionAbout(to, api.QueryFlag(r, "declined"))
 	if q.Count > 0 {
 		answer.Questions = append(answer.Questions, q)
 	}
@@ -81,11 +81,11 @@ func (s *Server) getReachQuestions(r *http.Request) (*ReachQuestions, error) {
 }
 
 // answerReachQuestion answers POST /shares/reach.
-func (s *Server) answerReachQuestion(r *http.Request, req ExtendRequest) (api.Event, error) {
+func (s *shareServer) answerReachQuestion(r *http.Request, req ExtendRequest) (api.Event, error) {
 	if err := checkExtension(req.To); err != nil {
 		return nil, err
 	}
-	err := s.cfg.Library.AnswerReachQuestion(r.Context(), share.ReachQuestion{To: req.To, Token: req.Token}, req.Agree)
+	err := s.library.AnswerReachQuestion(r.Context(), share.ReachQuestion{To: req.To, Token: req.Token}, req.Agree)
 	if errors.Is(err, share.ErrOutdatedQuestion) {
 		return nil, fault.Errorf(fault.Refused, "nothing was changed, because %v", err).OfKind(KindOutdatedQuestion).
 			WithHint("p2pshare status shows which shares wait now")

@@ -168,7 +168,6 @@ type Server struct {
 	findings  *metrics.Findings
 	offers    *offers.Server
 	jobs      *jobs.Server
-	terms     *termsChecker
 	neighbors *neighborServer
 	reach     *reachChecker
 	health    *health.Peer
@@ -219,7 +218,6 @@ func newServer(cfg Config) *Server {
 	contacts := newContactServer(cfg, s.Settings.readAlias)
 	s.neighbors = newNeighborServer(cfg, s.started, contacts.blocks.Next)
 	hints := newExplainer(cfg, s.groups, s.reach)
-	s.terms = newTermsChecker(cfg)
 
 	s.links = links.New(links.Config{Contents: s.gatewayConfig(), Alias: s.Settings.readAlias, Home: cfg.Home, WebPage: cfg.WebPage, Folder: s.folder,
 		Machine: cfg.Machine, Log: cfg.Log, Explain: hints.explainSearchError})
@@ -237,6 +235,18 @@ func newServer(cfg Config) *Server {
 	s.jobs = jobs.New(jobs.Config{Home: cfg.Home, Node: cfg.Node, Library: cfg.Library, Folder: s.folder, Offers: s.offers,
 		Serves: cfg.Service >= api.ServiceServing, Peers: cfg.Peers, Explain: hints.explainDownloadError, Log: cfg.Log})
 
+	shares := &shareServer{
+		node:    cfg.Node,
+		library: cfg.Library,
+		folder:  s.folder,
+		links:   s.links,
+		offers:  s.offers,
+		health:  s.health,
+		terms:   newTermsChecker(cfg),
+		reach:   s.reach,
+		stays:   s.Stays,
+	}
+
 	s.routes = slices.Concat(
 		s.Listeners.routes(),
 		newStopServer(cfg, s.Listeners, s.Tasks, s.Stays).routes(),
@@ -250,6 +260,7 @@ func newServer(cfg Config) *Server {
 		newSearchServer(cfg, s.neighbors, hints).routes(),
 		newFollowServer(cfg, s.folder, hints.explainSearchError).routes(),
 		newSyncServer(cfg, s.folder, s.offers, s.reach).routes(),
+		shares.routes(),
 	)
 	return s
 }
@@ -340,14 +351,6 @@ func (s *Server) gatewayConfig() gateway.Config {
 // routeTable returns the operations. openapi.json describes each of them.
 func (s *Server) routeTable(ctx context.Context, g *errgroup.Group) []api.Route {
 	return slices.Concat(s.groups.Routes(), s.folder.Routes(), s.Doors.Routes(s.Listeners.issueLoginURL), s.links.Routes(ctx, g), s.offers.Routes(ctx, g), s.jobs.Routes(ctx, g), syncfiles.Routes(s.cfg.Library), s.routes, []api.Route{
-		api.On("POST", pathShares, api.Runs(s.addShare)),
-		api.On("POST", pathAddMany, api.Runs(s.addShares)).Listing("outcomes", "outcome"),
-		api.On("GET", pathShares, api.Streams(s.listShares)).Listing("shares", ""),
-		api.On("DELETE", pathShares, api.Runs(s.removeShare)).Listing("removed", "removed"),
-		api.On("POST", pathAround, api.Runs(s.listSharedDirs)).Listing("dirs", ""),
-		api.On("POST", pathAudience, api.Runs(s.changeAudience)),
-		api.On("GET", pathReach, api.Objects(s.getReachQuestions)),
-		api.On("POST", pathReach, api.Answers(s.answerReachQuestion)),
 		api.On("GET", pathFolders, api.Objects(s.browseFolder)),
 		api.On("POST", pathFolders+"/elsewhere", api.Answers(s.saveElsewhere)),
 		api.On("GET", pathFile, s.serveLocalFile),
@@ -359,8 +362,7 @@ func (s *Server) routeTable(ctx context.Context, g *errgroup.Group) []api.Route 
 		api.On("GET", pathStatus, api.Objects(s.getStatus)),
 		api.On("GET", api.PathID, api.Objects(func(*http.Request) (*api.Hello, error) { return s.helloEvent(), nil })),
 		api.On("GET", pathEvents, s.streamEvents),
-		api.On("GET", pathLink, api.Objects(s.getLink)),
-		api.On("GET", pathQR, s.serveQR),
+		api.On("GET", pathQR, serveQR),
 		api.On("GET", pathOpenAPI, s.serveOpenAPI),
 	})
 }

@@ -73,7 +73,7 @@ func (*AddOutcome) Event() string { return "outcome" }
 func (*AddedMany) Event() string  { return "added_many" }
 
 // addShares answers POST /shares/many. The outcomes are in the order of the paths.
-func (s *Server) addShares(r *http.Request, req AddManyRequest, out *api.Stream) (api.Event, error) {
+func (s *shareServer) addShares(r *http.Request, req AddManyRequest, out *api.Stream) (api.Event, error) {
 	if len(req.Paths) == 0 || len(req.Paths) > AddManyMax {
 		return nil, fault.Errorf(fault.Usage, "%d paths, and from 1 to %d are taken", len(req.Paths), AddManyMax)
 	}
@@ -152,8 +152,8 @@ func statLeadingSmallFiles(paths []string, hasOwnOptions func(path string) bool)
 
 // addFilesTogether adds several files, and calls took(path, added, err) for each of them, in order. It ignores req.To, so the
 // caller must have added those peers to req.Scope.
-func (s *Server) addFilesTogether(ctx context.Context, req AddManyRequest, area share.Area, paths []string, files map[string]fs.FileInfo, out *api.Stream, took func(string, *Added, error)) {
-	all := s.cfg.Library.AddMany(ctx, paths, share.AddOptions{
+func (s *shareServer) addFilesTogether(ctx context.Context, req AddManyRequest, area share.Area, paths []string, files map[string]fs.FileInfo, out *api.Stream, took func(string, *Added, error)) {
+	all := s.library.AddMany(ctx, paths, share.AddOptions{
 		Hidden: req.Hidden, Exclude: req.Exclude, Scope: req.Scope, Term: req.term(), Area: area, Note: req.Note, Watch: req.Watch, Progress: skipProgressIfQuick(out.Progress),
 		DropRestrictions: true, // none of these paths has one that must stay
 		Lstat: func(path string) (fs.FileInfo, error) {
@@ -163,8 +163,8 @@ func (s *Server) addFilesTogether(ctx context.Context, req AddManyRequest, area 
 			return os.Lstat(path)
 		}})
 	announced := slices.Repeat([]share.Announced{share.AnnouncedNone}, len(all))
-	if s.Stays.servesShares() {
-		announced = s.cfg.Library.AnnounceMany(ctx, all)
+	if s.stays.servesShares() {
+		announced = s.library.AnnounceMany(ctx, all)
 	}
 	out.AbortIfCutOff()
 	var link share.Link
@@ -180,7 +180,7 @@ func (s *Server) addFilesTogether(ctx context.Context, req AddManyRequest, area 
 		}
 		if !advised {
 			link, reach = s.awaitShareLink(ctx, o.Share) // all links contain the same addresses, so find them only once
-			s.Stays.recordReach(req.Command, reach)
+			s.stays.recordReach(req.Command, reach)
 			s.adviseIfUnreachable(o.Share, out)
 			advised = true
 		}
@@ -205,19 +205,19 @@ type Linked struct {
 	Obstacles []api.Obstacle `json:"obstacles,omitempty"` // why fewer people can reach this peer than its settings allow
 }
 
-func (s *Server) awaitShareLink(ctx context.Context, sh share.Share) (link share.Link, reach share.LinkReach) {
-	if !s.Stays.servesShares() || !s.cfg.Library.StandingOf(sh).IsServed() {
-		return s.cfg.Library.Link(sh), ""
+func (s *shareServer) awaitShareLink(ctx context.Context, sh share.Share) (link share.Link, reach share.LinkReach) {
+	if !s.stays.servesShares() || !s.library.StandingOf(sh).IsServed() {
+		return s.library.Link(sh), ""
 	}
 	if !sh.Scope.LANOnly {
 		s.reach.testBootstrapPeers(ctx)
 	}
-	return s.cfg.Library.LinkWhenReachable(ctx, sh)
+	return s.library.LinkWhenReachable(ctx, sh)
 }
 
 // getLink answers GET /link with the link to the share that the parameter "what" names.
-func (s *Server) getLink(r *http.Request) (*Linked, error) {
-	shares, err := s.cfg.Library.Lookup(r.URL.Query().Get("what"))
+func (s *shareServer) getLink(r *http.Request) (*Linked, error) {
+	shares, err := s.library.Lookup(r.URL.Query().Get("what"))
 	if err == nil && len(shares) == 0 {
 		err = fault.Errorf(fault.NotFound, "that is not shared here").OfKind(fault.KindNotShared)
 	}
@@ -236,7 +236,7 @@ const (
 )
 
 // serveQR answers GET /qr with an SVG image of a text as a QR code.
-func (s *Server) serveQR(w http.ResponseWriter, r *http.Request) {
+func serveQR(w http.ResponseWriter, r *http.Request) {
 	text := r.URL.Query().Get("text")
 	if text == "" || len(text) > qrMax {
 		api.WriteError(w, fault.Errorf(fault.Usage, "a text of 1 to %d bytes is needed", qrMax))

@@ -13,8 +13,13 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
+	"github.com/p2pshare/p2pshare/cli/internal/control/folder"
+	"github.com/p2pshare/p2pshare/cli/internal/control/health"
+	"github.com/p2pshare/p2pshare/cli/internal/control/links"
 	"github.com/p2pshare/p2pshare/cli/internal/control/localfiles"
+	"github.com/p2pshare/p2pshare/cli/internal/control/offers"
 	"github.com/p2pshare/p2pshare/cli/internal/fault"
+	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -207,7 +212,34 @@ type Watch struct {
 	ProblemKey string `json:"problem_key,omitempty"` // key of Problem, for programs that show their own messages
 }
 
-func (s *Server) addShare(r *http.Request, req AddRequest, out *api.Stream) (api.Event, error) {
+// shareServer adds, lists, changes and removes the shares of this peer. The library keeps their state.
+type shareServer struct {
+	node    *node.Node
+	library *share.Library
+	folder  *folder.Folder
+	links   *links.Server  // makes the links for browsers
+	offers  *offers.Server // finds the devices that a request names
+	health  *health.Peer
+	terms   *termsChecker
+	reach   *reachChecker
+	stays   *Stays
+}
+
+func (s *shareServer) routes() []api.Route {
+	return []api.Route{
+		api.On("POST", pathShares, api.Runs(s.addShare)),
+		api.On("POST", pathAddMany, api.Runs(s.addShares)).Listing("outcomes", "outcome"),
+		api.On("GET", pathShares, api.Streams(s.listShares)).Listing("shares", ""),
+		api.On("DELETE", pathShares, api.Runs(s.removeShare)).Listing("removed", "removed"),
+		api.On("POST", pathAround, api.Runs(s.listSharedDirs)).Listing("dirs", ""),
+		api.On("POST", pathAudience, api.Runs(s.changeAudience)),
+		api.On("GET", pathReach, api.Objects(s.getReachQuestions)),
+		api.On("POST", pathReach, api.Answers(s.answerReachQuestion)),
+		api.On("GET", pathLink, api.Objects(s.getLink)),
+	}
+}
+
+func (s *shareServer) addShare(r *http.Request, req AddRequest, out *api.Stream) (api.Event, error) {
 	if !filepath.IsAbs(req.Path) {
 		return nil, localfiles.RelativePathError(req.Path)
 	}
@@ -227,13 +259,13 @@ func (s *Server) addShare(r *http.Request, req AddRequest, out *api.Stream) (api
 }
 
 // takeOptionsOfContinued returns req with the present options of the share that it continues.
-func (s *Server) takeOptionsOfContinued(req AddRequest) (AddRequest, error) {
-	old, err := share.RecordsOf(s.cfg.Library).Find(report.Owner{}, req.Continues)
+func (s *shareServer) takeOptionsOfContinued(req AddRequest) (AddRequest, error) {
+	old, err := share.RecordsOf(s.library).Find(report.Owner{}, req.Continues)
 	if err != nil {
 		return req, err
 	}
 
-	how, _ := s.cfg.Library.AddOptionsOf(old.Path) // downloaded directories have none
+	how, _ := s.library.AddOptionsOf(old.Path) // downloaded directories have none
 	req.Name = string(old.Name)
 	req.Scope = old.Scope
 	req.Mirrors = old.Mirrors
@@ -248,7 +280,7 @@ func (s *Server) takeOptionsOfContinued(req AddRequest) (AddRequest, error) {
 // keep that memory for minutes.
 const manyFiles = 10_000
 
-func (s *Server) sharePath(ctx context.Context, req AddRequest, terms checkedTerms, out *api.Stream) (*Added, error) {
+func (s *shareServer) sharePath(ctx context.Context, req AddRequest, terms checkedTerms, out *api.Stream) (*Added, error) {
 	if err := s.folder.Sync(req.Path); err != nil {
 		return nil, err
 	}
@@ -272,7 +304,7 @@ func (s *Server) sharePath(ctx context.Context, req AddRequest, terms checkedTer
 		return nil, err
 	}
 
-	added, err := s.cfg.Library.Add(ctx, req.Path, options)
+	added, err := s.library.Add(ctx, req.Path, options)
 	if err != nil {
 		return nil, err
 	}
@@ -286,18 +318,18 @@ func (s *Server) sharePath(ctx context.Context, req AddRequest, terms checkedTer
 	}
 
 	announced := share.AnnouncedNone
-	if s.Stays.servesShares() {
-		announced = s.cfg.Library.Announce(ctx, added)
+	if s.stays.servesShares() {
+		announced = s.library.Announce(ctx, added)
 	}
 
 	link, reach := s.awaitShareLink(ctx, added)
-	s.Stays.recordReach(terms.Command, reach)
+	s.stays.recordReach(terms.Command, reach)
 	s.adviseIfUnreachable(added, out)
 	return s.describeAdded(ctx, added, announced, link, reach, req.WebPage), nil
 }
 
 // addNamedPeersToScope adds the peers that the user has named to those that may download a share.
-func (s *Server) addNamedPeersToScope(ctx context.Context, scope share.Scope, named []string) (share.Scope, error) {
+func (s *shareServer) addNamedPeersToScope(ctx context.Context, scope share.Scope, named []string) (share.Scope, error) {
 	people := scope.People()
 	for _, name := range named {
 		p, err := s.offers.FindDevice(ctx, name)
@@ -310,11 +342,11 @@ func (s *Server) addNamedPeersToScope(ctx context.Context, scope share.Scope, na
 }
 
 // adviseIfUnreachable sends notes to the user if other peers can't reach a new share.
-func (s *Server) adviseIfUnreachable(added share.Share, out *api.Stream) {
+func (s *shareServer) adviseIfUnreachable(added share.Share, out *api.Stream) {
 	if added.Scope.LANOnly {
 		return
 	}
-	if s.Stays.servesShares() {
+	if s.stays.servesShares() {
 		if advice := s.reach.claimOneTimeLANAdvice("only this network can reach it; to go further, see p2pshare help networks"); advice != "" {
 			out.Note(advice)
 		}
@@ -324,7 +356,7 @@ func (s *Server) adviseIfUnreachable(added share.Share, out *api.Stream) {
 	}
 }
 
-func (s *Server) describeAdded(ctx context.Context, sh share.Share, announced share.Announced, link share.Link, reach share.LinkReach, webPage string) *Added {
+func (s *shareServer) describeAdded(ctx context.Context, sh share.Share, announced share.Announced, link share.Link, reach share.LinkReach, webPage string) *Added {
 	mayGoFar := reach == share.LinkNetwork && !sh.Scope.LANOnly && sh.Area.IsZero()
 	return &Added{
 		Name:             sh.Name,
@@ -342,9 +374,9 @@ func (s *Server) describeAdded(ctx context.Context, sh share.Share, announced sh
 		Unfinished:       sh.Unfinished,
 		Until:            sh.Term.Until,
 		HeldBack:         sh.HeldBack != "",
-		EndsWithCommand:  s.cfg.Library.EndsWithCommands(sh),
+		EndsWithCommand:  s.library.EndsWithCommands(sh),
 		GoesFar:          mayGoFar,
-		ViaBootstrap:     mayGoFar && s.cfg.Node.HasNearBootstrapPeer(),
+		ViaBootstrap:     mayGoFar && s.node.HasNearBootstrapPeer(),
 		AmbiguousSubnets: s.reach.formatSubnets(share.AmbiguousSubnets(sh.Area)),
 		Tunnels:          s.reach.formatSubnets(s.reach.listIncludedTunnels(sh)),
 		WebLink:          s.links.ShareOnPage(sh, webPage),
@@ -368,7 +400,7 @@ func skipProgressIfQuick(tell func(share.Progress)) func(share.Progress) {
 }
 
 // listShares answers GET /shares. Its query selects a part of the list: see share.ListOptions.
-func (s *Server) listShares(r *http.Request, out *api.Stream) error {
+func (s *shareServer) listShares(r *http.Request, out *api.Stream) error {
 	query := r.URL.Query()
 	part := strings.ToLower(query.Get("name"))
 	o := share.ListOptions{Match: func(name share.Name, _ int64) bool { return strings.Contains(strings.ToLower(string(name)), part) }}
@@ -383,20 +415,20 @@ func (s *Server) listShares(r *http.Request, out *api.Stream) error {
 		}
 	}
 	out.Begin(api.ContentTypeLines)
-	followed := s.cfg.Library.ExamineFollowed(r.Context())
-	for sh, err := range s.cfg.Library.ListPage(r.Context(), o) {
+	followed := s.library.ExamineFollowed(r.Context())
+	for sh, err := range s.library.ListPage(r.Context(), o) {
 		if err != nil {
 			return err
 		}
 		size, lacking := measureHere(sh, followed)
 		var how share.AddOptions
 		if sh.Kind == share.KindDir {
-			how, _ = s.cfg.Library.AddOptionsOf(sh.Path) // downloaded directories have none
+			how, _ = s.library.AddOptionsOf(sh.Path) // downloaded directories have none
 		}
 		err = out.SendLine(&Listed{Name: string(sh.Name), ID: sh.ID, Kind: sh.Kind, Size: size, Lacking: lacking,
 			Path: sh.Path, State: string(sh.State), Files: sh.Files, Added: sh.Added, Mirrors: sh.Mirrors, Note: sh.Note, Unfinished: sh.Unfinished,
-			Owner: string(sh.Owner.Kind), Watch: s.describeWatchState(sh), Scope: sh.Scope, Kept: s.cfg.Library.Kept(sh.Scope), HeldBack: sh.HeldBack != "",
-			Own: !sh.Download && s.cfg.Library.IsPublisherOf(sh), Download: sh.Download, Standing: s.cfg.Library.StandingOf(sh), Until: sh.Term.Until, Hidden: how.Hidden, Exclude: how.Exclude, Problems: api.ProblemsOf(sh)})
+			Owner: string(sh.Owner.Kind), Watch: describeWatchState(s.library, sh), Scope: sh.Scope, Kept: s.library.Kept(sh.Scope), HeldBack: sh.HeldBack != "",
+			Own: !sh.Download && s.library.IsPublisherOf(sh), Download: sh.Download, Standing: s.library.StandingOf(sh), Until: sh.Term.Until, Hidden: how.Hidden, Exclude: how.Exclude, Problems: api.ProblemsOf(sh)})
 		out.AbortIfCutOff()
 		if err != nil {
 			return err
@@ -405,11 +437,11 @@ func (s *Server) listShares(r *http.Request, out *api.Stream) error {
 	return nil
 }
 
-func (s *Server) describeWatchState(sh share.Share) *Watch {
-	if !sh.Watched || s.cfg.Library.HasEnded(sh) {
+func describeWatchState(library *share.Library, sh share.Share) *Watch {
+	if !sh.Watched || library.HasEnded(sh) {
 		return nil
 	}
-	w, running := s.cfg.Library.Watching(sh.Path)
+	w, running := library.Watching(sh.Path)
 	key := ""
 	if w.Err != nil {
 		key = fault.Of(w.Err).PlainKey()
@@ -419,15 +451,15 @@ func (s *Server) describeWatchState(sh share.Share) *Watch {
 	return &Watch{Running: running, Events: w.Events, Dirs: w.Dirs, Scanned: w.Scanned.UTC(), Every: api.Seconds(w.Every), Problem: w.Problem, ProblemKey: key}
 }
 
-func (s *Server) removeShare(r *http.Request, req RemoveRequest, out *api.Stream) (api.Event, error) {
+func (s *shareServer) removeShare(r *http.Request, req RemoveRequest, out *api.Stream) (api.Event, error) {
 	out.Begin(api.ContentTypeLines)
-	shares, err := s.cfg.Library.LookupTyped(req.What, req.Path)
+	shares, err := s.library.LookupTyped(req.What, req.Path)
 	for _, sh := range shares {
 		// The answer must be complete even if this peer stops, because a second request would find no share.
-		removed, err := s.cfg.Library.Remove(context.WithoutCancel(r.Context()), sh.Path)
+		removed, err := s.library.Remove(context.WithoutCancel(r.Context()), sh.Path)
 		for _, sh := range removed {
 			removed := &Removed{Name: sh.Name, ID: sh.ID, Path: sh.Path, Offers: s.withdrawFromOffers(r.Context(), sh)}
-			if stillIn, _ := s.cfg.Library.FoldersServing(sh.Path); len(stillIn) > 0 { // the removal has succeeded all the same
+			if stillIn, _ := s.library.FoldersServing(sh.Path); len(stillIn) > 0 { // the removal has succeeded all the same
 				removed.StillIn = &stillIn // a pointer keeps Removed comparable
 			}
 			out.Send(removed)
@@ -441,8 +473,8 @@ func (s *Server) removeShare(r *http.Request, req RemoveRequest, out *api.Stream
 
 // withdrawFromOffers takes a removed share out of its offers if only their receivers could get it. A share for others is a separate
 // decision of the user, so its offers keep it.
-func (s *Server) withdrawFromOffers(ctx context.Context, removed share.Share) *OffersOfRemoved {
-	library := s.cfg.Library
+func (s *shareServer) withdrawFromOffers(ctx context.Context, removed share.Share) *OffersOfRemoved {
+	library := s.library
 	var ended, open []string
 	for _, o := range library.OffersWith(removed.Path) {
 		if o.ForLink { // a link ends with its share, and the user does not know this offer

@@ -22,13 +22,13 @@ type SharedDir struct {
 	HasEnded bool     `json:"ended,omitempty"`   // true: the share was removed or has expired
 }
 
-func (s *Server) listSharedDirs(_ *http.Request, req SharedDirsRequest, out *api.Stream) (api.Event, error) {
+func (s *shareServer) listSharedDirs(_ *http.Request, req SharedDirsRequest, out *api.Stream) (api.Event, error) {
 	for _, dir := range req.Dirs {
 		if !filepath.IsAbs(dir) {
 			return nil, fault.Errorf(fault.Usage, "%s: not an absolute path", share.Escape(dir))
 		}
 	}
-	found, err := s.cfg.Library.ListSharedDirs(req.Dirs)
+	found, err := s.library.ListSharedDirs(req.Dirs)
 	if err != nil {
 		return nil, err
 	}

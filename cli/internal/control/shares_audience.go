@@ -23,8 +23,8 @@ type AudienceChanged struct {
 
 func (*AudienceChanged) Event() string { return "audience" }
 
-func (s *Server) changeAudience(r *http.Request, req AudienceRequest, out *api.Stream) (api.Event, error) {
-	library := s.cfg.Library
+func (s *shareServer) changeAudience(r *http.Request, req AudienceRequest, out *api.Stream) (api.Event, error) {
+	library := s.library
 	terms, err := s.terms.checkTerms(AddTerms{}, req.Path)
 	if err != nil {
 		return nil, err
