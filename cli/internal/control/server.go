@@ -261,6 +261,7 @@ func newServer(cfg Config) *Server {
 		newFollowServer(cfg, s.folder, hints.explainSearchError).routes(),
 		newSyncServer(cfg, s.folder, s.offers, s.reach).routes(),
 		shares.routes(),
+		newStorageServer(cfg, s.groups).routes(),
 	)
 	return s
 }
@@ -355,8 +356,6 @@ func (s *Server) routeTable(ctx context.Context, g *errgroup.Group) []api.Route 
 		api.On("POST", pathFolders+"/elsewhere", api.Answers(s.saveElsewhere)),
 		api.On("GET", pathFile, s.serveLocalFile),
 		api.On("POST", pathShow, api.Answers(s.showInFileManager)),
-		api.On("POST", pathVerify, api.Runs(s.verifyAndRepair)).Listing("verified", "verified"),
-		api.On("POST", pathCollect, api.Answers(s.collectGarbage)),
 		api.On("POST", pathTyped, api.Answers(judgeTyped)),
 		api.On("GET", pathDoctor, api.Lists(s.runDoctor)).Listing("findings", ""),
 		api.On("GET", pathStatus, api.Objects(s.getStatus)),

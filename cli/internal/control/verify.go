@@ -5,7 +5,9 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
+	"github.com/p2pshare/p2pshare/cli/internal/control/groups"
 	"github.com/p2pshare/p2pshare/cli/internal/fault"
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/share"
@@ -93,7 +95,26 @@ type Leftover struct {
 
 const leftoversMax = 1000
 
-func (s *Server) verifyAndRepair(r *http.Request, req VerifyRequest, out *api.Stream) (api.Event, error) {
+// storageServer verifies the shares and the replicas, and deletes unneeded data.
+type storageServer struct {
+	library *share.Library
+	coord   *coord.Coord // may be nil
+	groups  *groups.Server
+	peers   []peer.AddrInfo // see Config.Peers
+}
+
+func newStorageServer(cfg Config, groupServer *groups.Server) *storageServer {
+	return &storageServer{library: cfg.Library, coord: cfg.Coord, groups: groupServer, peers: cfg.Peers}
+}
+
+func (s *storageServer) routes() []api.Route {
+	return []api.Route{
+		api.On("POST", pathVerify, api.Runs(s.verifyAndRepair)).Listing("verified", "verified"),
+		api.On("POST", pathCollect, api.Answers(s.collectGarbage)),
+	}
+}
+
+func (s *storageServer) verifyAndRepair(r *http.Request, req VerifyRequest, out *api.Stream) (api.Event, error) {
 	peers, err := share.ParsePeers(req.Peers)
 	if err != nil {
 		return nil, err
@@ -101,10 +122,10 @@ func (s *Server) verifyAndRepair(r *http.Request, req VerifyRequest, out *api.St
 	out.Begin(api.ContentTypeLines)
 	var done VerifyDone
 	bad := 0
-	o := share.VerifyOptions{Peers: append(peers, s.cfg.Peers...), Progress: out.Progress}
+	o := share.VerifyOptions{Peers: append(peers, s.peers...), Progress: out.Progress}
 	onlySynced := true
 	kind := "synced"
-	err = s.cfg.Library.Verify(r.Context(), req.What, o, func(v share.Verified) error {
+	err = s.library.Verify(r.Context(), req.What, o, func(v share.Verified) error {
 		line := newVerified(v)
 		done.Contents++
 		done.Read += v.Read
@@ -143,9 +164,9 @@ func newVerified(v share.Verified) *Verified {
 	return line
 }
 
-func (s *Server) collectGarbage(r *http.Request, req CollectRequest) (api.Event, error) {
-	isNeeded := func(id content.ID) bool { return s.cfg.Coord != nil && s.cfg.Coord.MayNeedReplica(id) }
-	c, err := s.cfg.Library.CollectExcept(r.Context(), isNeeded)
+func (s *storageServer) collectGarbage(r *http.Request, req CollectRequest) (api.Event, error) {
+	isNeeded := func(id content.ID) bool { return s.coord != nil && s.coord.MayNeedReplica(id) }
+	c, err := s.library.CollectExcept(r.Context(), isNeeded)
 	if err != nil {
 		return nil, err
 	}
@@ -155,10 +176,10 @@ func (s *Server) collectGarbage(r *http.Request, req CollectRequest) (api.Event,
 		return nil, err
 	}
 	done.Bytes += freed
-	if s.cfg.Coord != nil {
-		look := s.cfg.Coord.Leftovers
+	if s.coord != nil {
+		look := s.coord.Leftovers
 		if req.Leftovers {
-			look = func(ctx context.Context) ([]coord.Leftover, error) { return s.cfg.Coord.DropLeftovers(ctx, nil) }
+			look = func(ctx context.Context) ([]coord.Leftover, error) { return s.coord.DropLeftovers(ctx, nil) }
 		}
 		list, err := look(r.Context())
 		if err != nil {
@@ -176,6 +197,6 @@ func (s *Server) collectGarbage(r *http.Request, req CollectRequest) (api.Event,
 			done.Bytes += done.LeftoverBytes
 		}
 	}
-	done.Left, err = measureStorage(s.cfg.Library, s.cfg.Coord)
+	done.Left, err = measureStorage(s.library, s.coord)
 	return done, err
 }
