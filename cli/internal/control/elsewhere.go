@@ -24,7 +24,7 @@ type ElsewhereSaved struct {
 func (*ElsewhereSaved) Event() string { return "elsewhere" }
 
 // saveElsewhere answers POST /folders/elsewhere.
-func (s *Server) saveElsewhere(_ *http.Request, req ElsewhereRequest) (api.Event, error) {
+func (s *localFileServer) saveElsewhere(_ *http.Request, req ElsewhereRequest) (api.Event, error) {
 	if !filepath.IsAbs(req.Path) {
 		return nil, localfiles.RelativePathError(req.Path)
 	}
@@ -33,11 +33,11 @@ func (s *Server) saveElsewhere(_ *http.Request, req ElsewhereRequest) (api.Event
 	if err != nil {
 		return nil, err
 	}
-	return &ElsewhereSaved{req.Path}, osfile.WriteFile(filepath.Join(s.cfg.Home, health.ElsewhereFile), data)
+	return &ElsewhereSaved{req.Path}, osfile.WriteFile(filepath.Join(s.home, health.ElsewhereFile), data)
 }
 
 // readElsewhere returns the path of the last POST /folders/elsewhere. A missing or damaged file has none.
-func (s *Server) readElsewhere() string {
-	last, _ := osfile.LoadJSON[ElsewhereRequest](filepath.Join(s.cfg.Home, health.ElsewhereFile), 8*api.BodyMax)
+func (s *localFileServer) readElsewhere() string {
+	last, _ := osfile.LoadJSON[ElsewhereRequest](filepath.Join(s.home, health.ElsewhereFile), 8*api.BodyMax)
 	return last.Path
 }

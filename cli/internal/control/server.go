@@ -262,6 +262,7 @@ func newServer(cfg Config) *Server {
 		newSyncServer(cfg, s.folder, s.offers, s.reach).routes(),
 		shares.routes(),
 		newStorageServer(cfg, s.groups).routes(),
+		newLocalFileServer(cfg, s.folder).routes(),
 	)
 	return s
 }
@@ -352,10 +353,6 @@ func (s *Server) gatewayConfig() gateway.Config {
 // routeTable returns the operations. openapi.json describes each of them.
 func (s *Server) routeTable(ctx context.Context, g *errgroup.Group) []api.Route {
 	return slices.Concat(s.groups.Routes(), s.folder.Routes(), s.Doors.Routes(s.Listeners.issueLoginURL), s.links.Routes(ctx, g), s.offers.Routes(ctx, g), s.jobs.Routes(ctx, g), syncfiles.Routes(s.cfg.Library), s.routes, []api.Route{
-		api.On("GET", pathFolders, api.Objects(s.browseFolder)),
-		api.On("POST", pathFolders+"/elsewhere", api.Answers(s.saveElsewhere)),
-		api.On("GET", pathFile, s.serveLocalFile),
-		api.On("POST", pathShow, api.Answers(s.showInFileManager)),
 		api.On("POST", pathTyped, api.Answers(judgeTyped)),
 		api.On("GET", pathDoctor, api.Lists(s.runDoctor)).Listing("findings", ""),
 		api.On("GET", pathStatus, api.Objects(s.getStatus)),
