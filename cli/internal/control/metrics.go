@@ -1,16 +1,13 @@
 package control
 
 import (
-	"context"
 	"net"
 	"net/http"
 	"net/http/pprof"
 
 	"github.com/p2pshare/p2pshare/cli/internal/control/access"
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
-	"github.com/p2pshare/p2pshare/cli/internal/control/health"
 	"github.com/p2pshare/p2pshare/cli/internal/control/metrics"
-	"github.com/p2pshare/p2pshare/share"
 )
 
 const (
@@ -21,17 +18,8 @@ const (
 
 func (s *Server) registerMonitoringRoutes(mux *http.ServeMux) {
 	mux.Handle("GET "+pathMetrics, metrics.NewHandler(metrics.Config{Node: s.cfg.Node, Library: s.cfg.Library, Groups: s.groups, Jobs: s.jobs,
-		Libp2p: s.cfg.Metrics, Version: s.cfg.Version, Findings: s.findings}))
+		Libp2p: s.cfg.Metrics, Version: s.cfg.Version, Findings: s.doctor.forMetrics}))
 	mux.Handle("GET "+pathHealth, metrics.Health{Node: s.cfg.Node, Library: s.cfg.Library, Coord: s.cfg.Coord, MustListen: s.cfg.Service >= api.ServiceServing})
-}
-
-// listFindingsForMetrics returns the findings of p2pshare status.
-func (s *Server) listFindingsForMetrics(ctx context.Context) []Finding {
-	effort := health.Local
-	if s.cfg.Service >= api.ServiceServing {
-		effort = health.Asking
-	}
-	return s.listFindings(ctx, effort, func(share.Share) {})
 }
 
 func registerProfilingRoutes(mux *http.ServeMux) {

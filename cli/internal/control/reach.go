@@ -108,15 +108,6 @@ func WatchReachLimits(ctx context.Context, n *node.Node, library *share.Library)
 	}
 }
 
-// examineReach returns a finding for the suspended shares, and for each other open question.
-func (s *Server) examineReach() (findings []Finding) {
-	limits, _ := s.cfg.Library.ListReachLimits() // examineShares reports a catalog that can't be read
-	for _, q := range limits {
-		findings = append(findings, DescribeReachQuestion(q))
-	}
-	return findings
-}
-
 // DescribeReachQuestion returns the finding that names the shares of a question, and the command that agrees to it.
 func DescribeReachQuestion(q share.ReachQuestion) Finding {
 	return reachFindings[q.Cause].Report(share.Values{"n": q.Count, "names": NameSharesOf(q), "to": q.To, "where": DescribeExtension(q)})

@@ -53,7 +53,6 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/control/health"
 	"github.com/p2pshare/p2pshare/cli/internal/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/internal/control/links"
-	"github.com/p2pshare/p2pshare/cli/internal/control/metrics"
 	"github.com/p2pshare/p2pshare/cli/internal/control/offers"
 	"github.com/p2pshare/p2pshare/cli/internal/control/syncfiles"
 	"github.com/p2pshare/p2pshare/coord"
@@ -165,12 +164,11 @@ type Server struct {
 	folder    *folder.Folder
 	links     *links.Server
 	groups    *groups.Server
-	findings  *metrics.Findings
 	offers    *offers.Server
 	jobs      *jobs.Server
+	doctor    *doctor
 	neighbors *neighborServer
 	reach     *reachChecker
-	health    *health.Peer
 	routes    []api.Route  // the operations of the parts in this package
 	watchers  atomic.Int32 // number of clients of GET /events
 
@@ -206,18 +204,18 @@ func newServer(cfg Config) *Server {
 	s.groups = groups.New(groups.Config{Home: cfg.Home, Node: cfg.Node, Library: cfg.Library, Coord: cfg.Coord, Sealed: cfg.Sealed, Serves: cfg.Service >= api.ServiceServing, Peers: cfg.Peers,
 		RestoreSealed: cfg.RestoreSealed, Aliases: cfg.Aliases, UserHome: cfg.UserHome})
 	s.folder = folder.New(cfg.Folder, cfg.Library, cfg.Log)
-	s.findings = metrics.NewFindings(s.listFindingsForMetrics, cfg.Coord)
 
 	s.Listeners = newListeners(cfg)
 	s.Tasks = newTasks(cfg)
 	s.Stays = newStays(cfg, s.Tasks)
 	connections := newConnectionServer(cfg, s.started)
-	s.health = newHealthChecks(cfg, s.folder)
-	s.reach = newReachChecker(cfg, s.health, connections.isConnecting)
+	checks := newHealthChecks(cfg, s.folder)
+	s.reach = newReachChecker(cfg, checks, connections.isConnecting)
 	s.Settings = newSettingsServer(cfg, s.folder, &s.Doors.Muted, connections, s.Stays)
 	contacts := newContactServer(cfg, s.Settings.readAlias)
 	s.neighbors = newNeighborServer(cfg, s.started, contacts.blocks.Next)
 	hints := newExplainer(cfg, s.groups, s.reach)
+	s.doctor = newDoctor(cfg, checks, s.groups, s.reach)
 
 	s.links = links.New(links.Config{Contents: s.gatewayConfig(), Alias: s.Settings.readAlias, Home: cfg.Home, WebPage: cfg.WebPage, Folder: s.folder,
 		Machine: cfg.Machine, Log: cfg.Log, Explain: hints.explainSearchError})
@@ -241,7 +239,7 @@ func newServer(cfg Config) *Server {
 		folder:  s.folder,
 		links:   s.links,
 		offers:  s.offers,
-		health:  s.health,
+		health:  checks,
 		terms:   newTermsChecker(cfg),
 		reach:   s.reach,
 		stays:   s.Stays,
@@ -263,6 +261,7 @@ func newServer(cfg Config) *Server {
 		shares.routes(),
 		newStorageServer(cfg, s.groups).routes(),
 		newLocalFileServer(cfg, s.folder).routes(),
+		s.doctor.routes(),
 	)
 	return s
 }
@@ -302,7 +301,7 @@ func (s *Server) Run(ctx context.Context) error {
 		})
 	}
 	s.jobs.Run(ctx, g)
-	g.Go(func() error { return s.findings.Run(ctx) })
+	g.Go(func() error { return s.doctor.forMetrics.Run(ctx) })
 	if s.cfg.Service > api.ServiceHome { // wait until the node listens: until then, requests for neighbors fail, and the web interface does not repeat them
 		chans.Await(ctx, s.cfg.Node.Listening())
 	}
@@ -354,7 +353,6 @@ func (s *Server) gatewayConfig() gateway.Config {
 func (s *Server) routeTable(ctx context.Context, g *errgroup.Group) []api.Route {
 	return slices.Concat(s.groups.Routes(), s.folder.Routes(), s.Doors.Routes(s.Listeners.issueLoginURL), s.links.Routes(ctx, g), s.offers.Routes(ctx, g), s.jobs.Routes(ctx, g), syncfiles.Routes(s.cfg.Library), s.routes, []api.Route{
 		api.On("POST", pathTyped, api.Answers(judgeTyped)),
-		api.On("GET", pathDoctor, api.Lists(s.runDoctor)).Listing("findings", ""),
 		api.On("GET", pathStatus, api.Objects(s.getStatus)),
 		api.On("GET", api.PathID, api.Objects(func(*http.Request) (*api.Hello, error) { return s.helloEvent(), nil })),
 		api.On("GET", pathEvents, s.streamEvents),

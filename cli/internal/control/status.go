@@ -128,7 +128,7 @@ func (s *Server) getStatus(r *http.Request) (*Status, error) {
 	if api.QueryFlag(r, "groups") && s.cfg.Service >= api.ServiceServing {
 		effort = health.Asking
 	}
-	for _, f := range s.listFindings(r.Context(), effort, func(sh share.Share) { s.countShare(st, sh, followed) }) {
+	for _, f := range s.doctor.listFindings(r.Context(), effort, func(sh share.Share) { s.countShare(st, sh, followed) }) {
 		st.addFinding(f)
 	}
 	if err := r.Context().Err(); err != nil {
