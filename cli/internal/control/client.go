@@ -16,9 +16,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/cli/internal/control/access"
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
 	"github.com/p2pshare/p2pshare/cli/internal/control/folder"
+	"github.com/p2pshare/p2pshare/cli/internal/control/gateway"
 	"github.com/p2pshare/p2pshare/cli/internal/control/groups"
 	"github.com/p2pshare/p2pshare/cli/internal/control/health"
 	"github.com/p2pshare/p2pshare/cli/internal/control/jobs"
@@ -226,6 +228,46 @@ func (c *Client) Survey(ctx context.Context, group string) (groups.GroupSurvey, 
 	return groups.GroupSurvey{}, fault.ErrGone
 }
 
+// newOfferServer connects package offers with the folder, the links, the reach and the neighbors.
+func (s *Server) newOfferServer(connections *connectionServer) *offers.Server {
+	cfg := s.cfg
+	n := cfg.Node
+
+	return offers.New(offers.Config{
+		Node:          n,
+		Self:          n.ID(),
+		Library:       cfg.Library,
+		Peers:         cfg.Peers,
+		Folder:        s.folder,
+		Links:         s.links,
+		EnterNetwork:  connections.dialPeersAndAwaitDHT,
+		DialPeers:     connections.dialPeers,
+		Flags:         s.reach.flagsToFindThisPeer,
+		TestNetwork:   s.reach.testNetwork,
+		Obstacles:     s.reach.listCodeObstacles,
+		AddLANHint:    s.reach.addLANHint,
+		Neighbors:     n.Neighbors,
+		MeetNeighbors: s.neighbors.meetNeighbors,
+		Members:       func(ctx context.Context) []peer.ID { return groups.OtherMembers(ctx, n.ID(), cfg.Coord) },
+		SearchesDHT:   func() bool { return n.DHTPeers()+n.IPFSPeers()+n.Mainline().Nodes > 0 },
+	})
+}
+
+func newGroupServer(cfg Config) *groups.Server {
+	return groups.New(groups.Config{
+		Home:          cfg.Home,
+		Node:          cfg.Node,
+		Library:       cfg.Library,
+		Coord:         cfg.Coord,
+		Sealed:        cfg.Sealed,
+		Serves:        cfg.Service >= api.ServiceServing,
+		Peers:         cfg.Peers,
+		RestoreSealed: cfg.RestoreSealed,
+		Aliases:       cfg.Aliases,
+		UserHome:      cfg.UserHome,
+	})
+}
+
 func newHealthChecks(cfg Config, downloads *folder.Folder) *health.Peer {
 	return &health.Peer{
 		Home:      cfg.Home,
@@ -236,6 +278,15 @@ func newHealthChecks(cfg Config, downloads *folder.Folder) *health.Peer {
 		IsDaemon:  cfg.Service >= api.ServiceServing,
 		Downloads: downloads.Path,
 	}
+}
+
+func newGatewayConfig(cfg Config) gateway.Config {
+	c := gateway.Config{Library: cfg.Library, Node: cfg.Node, Coord: cfg.Coord, Sealed: cfg.Sealed, Peers: cfg.Peers}
+	if cfg.Web != nil {
+		style, _ := fs.ReadFile(cfg.Web, "style.css")
+		c.Style = string(style)
+	}
+	return c
 }
 
 // Groups returns the status of the groups that the peer is in or follows, or only of the given group.

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/cli/internal/control/finding"
-	"github.com/p2pshare/p2pshare/cli/internal/control/groups"
 	"github.com/p2pshare/p2pshare/cli/internal/control/health"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -16,7 +15,7 @@ func TestDoctorReportsAShareWhoseFileIsMissing(t *testing.T) {
 	path := writeTestFile(t, "notes.txt")
 	must(cfg.Library.Add(t.Context(), path, share.AddOptions{}))(t)
 	reach := newTestReachChecker(cfg)
-	d := newDoctor(cfg, reach.health, groups.New(groups.Config{Home: cfg.Home}), reach)
+	d := newDoctor(cfg, reach.health, newGroupServer(cfg), reach)
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}

@@ -5,14 +5,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/p2pshare/p2pshare/cli/internal/control/groups"
 	"github.com/p2pshare/p2pshare/cli/internal/fault"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
 func newTestExplainer(cfg Config) *explainer {
-	return newExplainer(cfg, groups.New(groups.Config{Home: cfg.Home}), newTestReachChecker(cfg))
+	return newExplainer(cfg, newGroupServer(cfg), newTestReachChecker(cfg))
 }
 
 func TestKindOfErrorChoosesTheHintOfASearch(t *testing.T) {

@@ -21,19 +21,19 @@ const homesMax = 4
 // repointSharesToUserHome updates the paths of the shares if the user's home directory has another path than in an
 // earlier run, as on a new computer. It moves no files. Files that the user has not copied yet are looked for
 // again at the next start.
-func (s *Server) repointSharesToUserHome(ctx context.Context) {
-	if s.cfg.UserHome == "" {
+func repointSharesToUserHome(ctx context.Context, cfg Config) {
+	if cfg.UserHome == "" {
 		return
 	}
-	path := filepath.Join(s.cfg.Home, homesName)
-	present := filepath.Clean(s.cfg.UserHome)
+	path := filepath.Join(cfg.Home, homesName)
+	present := filepath.Clean(cfg.UserHome)
 	saved, _ := osfile.LoadJSON[[]string](path, api.BodyMax) // after an error, the user has to add missing shares again
 	var keep []string
 	for _, earlier := range saved[max(0, len(saved)-homesMax):] {
 		if earlier == present {
 			continue
 		}
-		if absent, err := s.cfg.Library.MoveShares(ctx, earlier, present); absent > 0 || err != nil {
+		if absent, err := cfg.Library.MoveShares(ctx, earlier, present); absent > 0 || err != nil {
 			keep = append(keep, earlier)
 		}
 	}
@@ -43,6 +43,6 @@ func (s *Server) repointSharesToUserHome(ctx context.Context) {
 	}
 	data, _ := json.Marshal(keep) // can't fail: these are strings
 	if err := osfile.WriteFile(path, data); err != nil {
-		s.cfg.Log.Debug("saving the home directory failed", "err", err)
+		cfg.Log.Debug("saving the home directory failed", "err", err)
 	}
 }

@@ -248,6 +248,14 @@ func lanError(err error) *fault.Error {
 	return fault.Errorf(fault.Failed, "no local network: %s", fault.OneLine(err.Error())).WithHint("p2pshare doctor says what to do")
 }
 
+// meetNeighbors returns when the neighbors are known. It returns an error if this machine has no local network.
+func (s *neighborServer) meetNeighbors(ctx context.Context) error {
+	if err := s.node.LANStatus().Err; err != nil {
+		return err
+	}
+	return s.discoverNeighbors(ctx, netip.Prefix{})
+}
+
 // discoverNeighbors returns when the neighbors are known. A daemon knows them one second after its start. Any other
 // peer sends a discovery message, and then listens for a second. If probe is valid, the wait is replaced by a probe of
 // each address in that range.

@@ -151,7 +151,8 @@ type Config struct {
 	Log *slog.Logger
 }
 
-// Server serves the control API of one data directory.
+// Server serves the control API of one data directory. It builds and runs the parts, and answers the requests that
+// report on all of them.
 type Server struct {
 	Doors     doors.Server // connects the web interface with the desktop
 	Listeners *Listeners
@@ -159,19 +160,19 @@ type Server struct {
 	Stays     *Stays
 	Settings  *SettingsServer
 
-	cfg       Config
-	started   time.Time
 	folder    *folder.Folder
 	links     *links.Server
 	groups    *groups.Server
 	offers    *offers.Server
 	jobs      *jobs.Server
-	doctor    *doctor
-	neighbors *neighborServer
 	reach     *reachChecker
-	routes    []api.Route  // the operations of the parts in this package
-	watchers  atomic.Int32 // number of clients of GET /events
+	neighbors *neighborServer
+	doctor    *doctor
 
+	cfg      Config
+	started  time.Time
+	routes   []api.Route  // the operations of the parts in this package
+	watchers atomic.Int32 // number of clients of GET /events
 }
 
 // Listen opens the listeners. Connections wait until Run is called.
@@ -201,38 +202,44 @@ func Listen(cfg Config) (_ *Server, err error) {
 // newServer builds the parts, each from the ones before it.
 func newServer(cfg Config) *Server {
 	s := &Server{cfg: cfg, started: time.Now()}
-	s.groups = groups.New(groups.Config{Home: cfg.Home, Node: cfg.Node, Library: cfg.Library, Coord: cfg.Coord, Sealed: cfg.Sealed, Serves: cfg.Service >= api.ServiceServing, Peers: cfg.Peers,
-		RestoreSealed: cfg.RestoreSealed, Aliases: cfg.Aliases, UserHome: cfg.UserHome})
+	s.groups = newGroupServer(cfg)
 	s.folder = folder.New(cfg.Folder, cfg.Library, cfg.Log)
-
 	s.Listeners = newListeners(cfg)
 	s.Tasks = newTasks(cfg)
 	s.Stays = newStays(cfg, s.Tasks)
+
 	connections := newConnectionServer(cfg, s.started)
 	checks := newHealthChecks(cfg, s.folder)
 	s.reach = newReachChecker(cfg, checks, connections.isConnecting)
 	s.Settings = newSettingsServer(cfg, s.folder, &s.Doors.Muted, connections, s.Stays)
+
 	contacts := newContactServer(cfg, s.Settings.readAlias)
 	s.neighbors = newNeighborServer(cfg, s.started, contacts.blocks.Next)
 	hints := newExplainer(cfg, s.groups, s.reach)
 	s.doctor = newDoctor(cfg, checks, s.groups, s.reach)
 
-	s.links = links.New(links.Config{Contents: s.gatewayConfig(), Alias: s.Settings.readAlias, Home: cfg.Home, WebPage: cfg.WebPage, Folder: s.folder,
-		Machine: cfg.Machine, Log: cfg.Log, Explain: hints.explainSearchError})
-	s.offers = offers.New(offers.Config{Node: cfg.Node, Library: cfg.Library, Folder: s.folder, Links: s.links, Peers: cfg.Peers, EnterNetwork: connections.dialPeersAndAwaitDHT, DialPeers: connections.dialPeers, Self: cfg.Node.ID(),
-		Flags:       s.reach.flagsToFindThisPeer,
-		TestNetwork: s.reach.testNetwork, Obstacles: s.reach.listCodeObstacles, AddLANHint: s.reach.addLANHint,
-		Members:     func(ctx context.Context) []peer.ID { return groups.OtherMembers(ctx, cfg.Node.ID(), cfg.Coord) },
-		Neighbors:   cfg.Node.Neighbors,
-		SearchesDHT: func() bool { return cfg.Node.DHTPeers()+cfg.Node.IPFSPeers()+cfg.Node.Mainline().Nodes > 0 }, MeetNeighbors: func(ctx context.Context) error {
-			if err := cfg.Node.LANStatus().Err; err != nil {
-				return err
-			}
-			return s.neighbors.discoverNeighbors(ctx, netip.Prefix{})
-		}})
-	s.jobs = jobs.New(jobs.Config{Home: cfg.Home, Node: cfg.Node, Library: cfg.Library, Folder: s.folder, Offers: s.offers,
-		Serves: cfg.Service >= api.ServiceServing, Peers: cfg.Peers, Explain: hints.explainDownloadError, Log: cfg.Log})
-
+	s.links = links.New(links.Config{
+		Contents: newGatewayConfig(cfg),
+		Alias:    s.Settings.readAlias,
+		Home:     cfg.Home,
+		WebPage:  cfg.WebPage,
+		Folder:   s.folder,
+		Machine:  cfg.Machine,
+		Log:      cfg.Log,
+		Explain:  hints.explainSearchError,
+	})
+	s.offers = s.newOfferServer(connections)
+	s.jobs = jobs.New(jobs.Config{
+		Home:    cfg.Home,
+		Node:    cfg.Node,
+		Library: cfg.Library,
+		Folder:  s.folder,
+		Offers:  s.offers,
+		Serves:  cfg.Service >= api.ServiceServing,
+		Peers:   cfg.Peers,
+		Explain: hints.explainDownloadError,
+		Log:     cfg.Log,
+	})
 	shares := &shareServer{
 		node:    cfg.Node,
 		library: cfg.Library,
@@ -280,6 +287,7 @@ func (s *Server) Run(ctx context.Context) error {
 	defer context.AfterFunc(s.Tasks.running, cancel)()
 	g, ctx := errgroup.WithContext(api.WithLog(ctx, s.cfg.Log, s.cfg.Home))
 	s.Stays.stopping = ctx.Done()
+
 	if s.cfg.Service >= api.ServiceServing {
 		s.folder.RemoveTemps()
 		s.cfg.Node.AddKnownDevices(func(ctx context.Context) []peer.ID {
@@ -296,10 +304,11 @@ func (s *Server) Run(ctx context.Context) error {
 			return nil
 		})
 		g.Go(func() error {
-			s.repointSharesToUserHome(ctx)
+			repointSharesToUserHome(ctx, s.cfg)
 			return nil
 		})
 	}
+
 	s.jobs.Run(ctx, g)
 	g.Go(func() error { return s.doctor.forMetrics.Run(ctx) })
 	if s.cfg.Service > api.ServiceHome { // wait until the node listens: until then, requests for neighbors fail, and the web interface does not repeat them
@@ -331,7 +340,7 @@ func (s *Server) apiHandler(ctx context.Context, g *errgroup.Group) http.Handler
 	if s.cfg.Web != nil {
 		newWebInterface(s.cfg.Web, s.Listeners, s.Settings).serveOn(mux)
 	}
-	contents := gateway.New(s.gatewayConfig())
+	contents := gateway.New(newGatewayConfig(s.cfg))
 	contents.ServeOn(mux)
 	s.registerMonitoringRoutes(mux)
 	if s.cfg.Pprof {
@@ -340,23 +349,26 @@ func (s *Server) apiHandler(ctx context.Context, g *errgroup.Group) http.Handler
 	return s.Settings.withConfiguredLanguage(contents.WithDrive(mux))
 }
 
-func (s *Server) gatewayConfig() gateway.Config {
-	c := gateway.Config{Library: s.cfg.Library, Node: s.cfg.Node, Coord: s.cfg.Coord, Sealed: s.cfg.Sealed, Peers: s.cfg.Peers}
-	if s.cfg.Web != nil {
-		style, _ := fs.ReadFile(s.cfg.Web, "style.css")
-		c.Style = string(style)
-	}
-	return c
-}
-
 // routeTable returns the operations. openapi.json describes each of them.
 func (s *Server) routeTable(ctx context.Context, g *errgroup.Group) []api.Route {
-	return slices.Concat(s.groups.Routes(), s.folder.Routes(), s.Doors.Routes(s.Listeners.issueLoginURL), s.links.Routes(ctx, g), s.offers.Routes(ctx, g), s.jobs.Routes(ctx, g), syncfiles.Routes(s.cfg.Library), s.routes, []api.Route{
+	own := []api.Route{
 		api.On("POST", pathTyped, api.Answers(judgeTyped)),
 		api.On("GET", pathStatus, api.Objects(s.getStatus)),
 		api.On("GET", api.PathID, api.Objects(func(*http.Request) (*api.Hello, error) { return s.helloEvent(), nil })),
 		api.On("GET", pathEvents, s.streamEvents),
 		api.On("GET", pathQR, serveQR),
 		api.On("GET", pathOpenAPI, s.serveOpenAPI),
-	})
+	}
+
+	return slices.Concat(
+		s.groups.Routes(),
+		s.folder.Routes(),
+		s.Doors.Routes(s.Listeners.issueLoginURL),
+		s.links.Routes(ctx, g),
+		s.offers.Routes(ctx, g),
+		s.jobs.Routes(ctx, g),
+		syncfiles.Routes(s.cfg.Library),
+		s.routes,
+		own,
+	)
 }

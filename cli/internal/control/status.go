@@ -128,7 +128,7 @@ func (s *Server) getStatus(r *http.Request) (*Status, error) {
 	if api.QueryFlag(r, "groups") && s.cfg.Service >= api.ServiceServing {
 		effort = health.Asking
 	}
-	for _, f := range s.doctor.listFindings(r.Context(), effort, func(sh share.Share) { s.countShare(st, sh, followed) }) {
+	for _, f := range s.doctor.listFindings(r.Context(), effort, func(sh share.Share) { st.countShare(s.cfg.Library, sh, followed) }) {
 		st.addFinding(f)
 	}
 	if err := r.Context().Err(); err != nil {
@@ -176,12 +176,12 @@ func (st *Status) addFinding(f Finding) {
 	}
 }
 
-func (s *Server) countShare(st *Status, sh share.Share, followed []share.Followed) {
+func (st *Status) countShare(library *share.Library, sh share.Share, followed []share.Followed) {
 	sh.Size, _ = measureHere(sh, followed)
 	st.Shares++
 	st.Bytes += sh.Size
-	switch standing := s.cfg.Library.StandingOf(sh); {
-	case s.cfg.Library.Kept(sh.Scope):
+	switch standing := library.StandingOf(sh); {
+	case library.Kept(sh.Scope):
 		st.Private++
 		st.PrivateBytes += sh.Size
 	case sh.Download:

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
-	"github.com/p2pshare/p2pshare/cli/internal/control/groups"
 	"github.com/p2pshare/p2pshare/cli/internal/fault"
 	"github.com/p2pshare/p2pshare/share"
 )
@@ -15,7 +14,7 @@ func TestVerifyFailsAfterASharedFileHasChanged(t *testing.T) {
 	cfg := openOffline(t)
 	path := writeTestFile(t, "notes.txt")
 	must(cfg.Library.Add(t.Context(), path, share.AddOptions{}))(t)
-	s := newStorageServer(cfg, groups.New(groups.Config{Home: cfg.Home}))
+	s := newStorageServer(cfg, newGroupServer(cfg))
 	r := httptest.NewRequest("POST", pathVerify, nil)
 	out := api.NewStream(httptest.NewRecorder(), r, api.ContentTypeLines)
 
