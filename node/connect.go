@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
@@ -47,7 +48,7 @@ func (n *Node) connectPeer(ctx context.Context, p peer.AddrInfo, askDHT bool, di
 	defer n.recordExclusion(ctx, p.ID)
 	defer func() {
 		loss := judgeAttempt(err, nil)
-		err = n.markLoss(p.ID, loss, n.explainDial(p.ID, n.explainClosedRelay(p, err)))
+		err = n.markLoss(p.ID, loss, n.meetings.explainDial(p.ID, n.explainClosedRelay(p, err)))
 	}()
 	if n.Connected(p.ID) {
 		return n.dialWithDHTFallback(ctx, p, askDHT, dial)
@@ -111,9 +112,12 @@ func (n *Node) dialWithDHTFallback(ctx context.Context, p peer.AddrInfo, askDHT 
 
 // AddrOf returns the remote address of a connection to p, or nil if p is not connected. It prefers a direct
 // connection to a relayed one.
-func (n *Node) AddrOf(p peer.ID) ma.Multiaddr {
+func (n *Node) AddrOf(p peer.ID) ma.Multiaddr { return remoteAddrOf(n.host, p) }
+
+// remoteAddrOf is Node.AddrOf for a host.
+func remoteAddrOf(h host.Host, p peer.ID) ma.Multiaddr {
 	var addr ma.Multiaddr
-	for _, c := range n.host.Network().ConnsToPeer(p) {
+	for _, c := range h.Network().ConnsToPeer(p) {
 		if addr == nil || netaddr.ViaConn(c) != ViaRelay {
 			addr = c.RemoteMultiaddr()
 		}

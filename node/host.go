@@ -19,6 +19,7 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/security/noise"
 	libp2ptls "github.com/libp2p/go-libp2p/p2p/security/tls"
 	ma "github.com/multiformats/go-multiaddr"
+	"github.com/p2pshare/p2pshare/node/internal/discovery/mainline"
 	"github.com/p2pshare/p2pshare/node/internal/self/netaddr"
 	"github.com/p2pshare/p2pshare/node/internal/streams/membership"
 	"github.com/p2pshare/p2pshare/node/internal/streams/transports"
@@ -31,7 +32,7 @@ const dialTimeout = 5 * time.Second
 
 // newHost creates the libp2p host without listeners, because the handlers must be set before other peers can
 // connect.
-func (n *Node) newHost() (host.Host, error) {
+func (n *Node) newHost(sockets *mainline.Sockets) (host.Host, error) {
 	if n.cfg.Host != nil && n.InClosedNetwork() {
 		return n.cfg.Host, errors.New("node: Config.NetworkKey can't guard the streams of Config.Host")
 	}
@@ -75,7 +76,7 @@ func (n *Node) newHost() (host.Host, error) {
 		libp2p.UDPBlackHoleSuccessCounter(nil),
 		libp2p.SwarmOpts(swarm.WithDialTimeout(dialTimeout), swarm.WithDialRanker(netaddr.Rank)),
 	}
-	opts = append(opts, n.transportOptions()...)
+	opts = append(opts, n.transportOptions(sockets)...)
 	if n.cfg.acceptsBrowsers() {
 		opts = append(opts, libp2p.Transport(webRTCConstructor(n)))
 	}

@@ -113,7 +113,7 @@ func (n *Node) findPeer(ctx context.Context, id peer.ID) peer.AddrInfo {
 		n.bootstrapper.waitDHT(entering)
 		cancel()
 	}
-	for found := range lifecycle.Gather(ctx, n.dht.FindPeer(id), n.ipfs.Load().FindPeer(id), n.awaitKnownDevice(id)) {
+	for found := range lifecycle.Gather(ctx, n.dht.FindPeer(id), n.ipfs.Load().FindPeer(id), n.meetings.awaitKnownDevice(id)) {
 		if len(found.Addrs) > 0 {
 			return found
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/libp2p/go-libp2p"
 	ma "github.com/multiformats/go-multiaddr"
+	"github.com/p2pshare/p2pshare/node/internal/discovery/mainline"
 	"github.com/p2pshare/p2pshare/node/internal/self/netaddr"
 	"github.com/p2pshare/p2pshare/node/internal/streams/transports"
 )
@@ -18,15 +19,15 @@ type Machine = netaddr.Machine
 // hasRealSockets reports whether the peer runs on the real computer, and not on a mock network or a simulated machine.
 func (c *Config) hasRealSockets() bool { return c.Host == nil && c.Machine == nil }
 
-// transportOptions returns the options of libp2p that create the host's transports.
-func (n *Node) transportOptions() []libp2p.Option {
+// transportOptions returns the options of libp2p that create the host's transports. QUIC shares sockets with the Mainline DHT.
+func (n *Node) transportOptions(sockets *mainline.Sockets) []libp2p.Option {
 	if n.cfg.Machine != nil {
 		return []libp2p.Option{libp2p.Transport(n.transports.SimulatedConstructor(n.cfg.Machine))}
 	}
 	return []libp2p.Option{
 		libp2p.ShareTCPListener(), // bulk connections use the same port
 		libp2p.Transport(n.transports.NewTCP),
-		libp2p.QUICReuse(transports.QUICSocketsConstructor(n.meetings.sockets.ListenUDP, n.cfg.Metrics)),
+		libp2p.QUICReuse(transports.QUICSocketsConstructor(sockets.ListenUDP, n.cfg.Metrics)),
 		libp2p.Transport(transports.QUICConstructor(n.transports)),
 	}
 }

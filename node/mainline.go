@@ -2,11 +2,14 @@ package node
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/crypto"
+	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/peerstore"
@@ -19,10 +22,33 @@ import (
 	"github.com/p2pshare/p2pshare/node/kit/limit"
 )
 
-// meetings is the state of a Node for BitTorrent's Mainline DHT.
+// meetingsConfig has what meetings needs of its peer.
+type meetingsConfig struct {
+	Host      host.Host
+	Key       crypto.PrivKey
+	Sockets   *mainline.Sockets // the UDP sockets that the host's QUIC transport shares
+	Life      *Lifetime         // ends the searches that outlive their callers
+	Listening <-chan struct{}   // closed when the listeners are open
+
+	// Addrs returns the addresses for this peer's card.
+	Addrs func() []ma.Multiaddr
+	// Dial connects to a peer whose card was read.
+	Dial func(context.Context, peer.AddrInfo) error
+	// EndDead closes the dead connections to a peer.
+	EndDead func(context.Context, peer.ID)
+	// IsNeighbor reports whether a peer is on the local network, so that it needs no meeting.
+	IsNeighbor func(peer.ID) bool
+
+	Log *slog.Logger
+}
+
+// meetings meets known devices and the users of codes in BitTorrent's Mainline DHT. It owns the client of that DHT, the
+// searches, and the reasons why meetings have failed. Its methods are safe for concurrent use.
 type meetings struct {
-	sockets  mainline.Sockets
+	meetingsConfig
+
 	isWanted atomic.Bool
+	joining  sync.Mutex                      // held by join
 	client   atomic.Pointer[mainline.Client] // nil while this peer does not use that DHT
 	joined   chans.Bell                      // rings when client is set
 	met      chans.Bell                      // see NextMeeting
@@ -45,17 +71,17 @@ type MainlineStatus struct {
 
 // UseMainline does for a running peer what Config.Mainline does, until the peer closes.
 func (n *Node) UseMainline() {
-	n.joining.Lock()
-	defer n.joining.Unlock()
 	n.meetings.isWanted.Store(true)
-	if n.HasMainline() || !n.mayUseMainline() {
+	if !n.cfg.hasRealSockets() || n.SettingAgainstMainline() != "" {
 		return
 	}
-	n.meetings.client.Store(mainline.New(mainline.Config{
-		Sockets: &n.meetings.sockets, Entries: n.cfg.MainlineNodes, Dir: n.home.Dir(), Moved: n.Moved, Log: n.log,
-		Guessing: mainline.Guessing{Spares: &n.meetings.sockets, Adopt: n.transports.AddPath}}))
-	n.host.Network().Notify(&network.NotifyBundle{DisconnectedF: n.rememberHole})
-	n.meetings.joined.Ring()
+
+	n.meetings.join(mainline.Config{
+		Entries:  n.cfg.MainlineNodes,
+		Dir:      n.home.Dir(),
+		Moved:    n.Moved,
+		Guessing: mainline.Guessing{Adopt: n.transports.AddPath},
+	})
 }
 
 // SettingAgainstMainline returns the setting that keeps this peer out of the Mainline DHT, or "".
@@ -72,10 +98,6 @@ func (n *Node) SettingAgainstMainline() string {
 		return "ipfs_peer"
 	}
 	return ""
-}
-
-func (n *Node) mayUseMainline() bool {
-	return n.cfg.hasRealSockets() && n.SettingAgainstMainline() == ""
 }
 
 // WantsMainline reports whether this peer was told to use the Mainline DHT. Its other settings may prevent that.
@@ -95,40 +117,64 @@ func (n *Node) AwaitMainline(ctx context.Context) MainlineStatus {
 // TestMainline finds out whether the nodes of the last lookup still answer, and corrects the result of Mainline.
 func (n *Node) TestMainline(ctx context.Context) { n.meetings.client.Load().Test(ctx) }
 
-// awaitMainlineClient waits until this peer listens and uses the Mainline DHT. It returns nil if ctx ends first.
-func (n *Node) awaitMainlineClient(ctx context.Context) *mainline.Client {
-	if joined := n.meetings.joined.Next(); !n.HasMainline() {
-		chans.Await(ctx, joined)
+// join creates the client, unless it exists. It adds the sockets and the log to c.
+func (m *meetings) join(c mainline.Config) {
+	m.joining.Lock()
+	defer m.joining.Unlock()
+	if m.client.Load() != nil {
+		return
 	}
-	if chans.Await(ctx, n.Listening()) != nil || ctx.Err() != nil {
-		return nil
-	}
-	return n.meetings.client.Load()
+
+	c.Sockets = m.Sockets
+	c.Guessing.Spares = m.Sockets
+	c.Log = m.Log
+	m.client.Store(mainline.New(c))
+
+	m.Host.Network().Notify(&network.NotifyBundle{DisconnectedF: m.rememberHole})
+	m.joined.Ring()
 }
 
-func (n *Node) newMeeting(secret []byte) mainline.Meeting {
-	return mainline.Meeting{Secret: secret, Self: n.ID(), EagerFor: codeEagerFor, Addrs: n.cardAddrs, IsConnected: n.Connected,
+// awaitClient waits until this peer listens and uses the Mainline DHT. It returns nil if ctx ends first.
+func (m *meetings) awaitClient(ctx context.Context) *mainline.Client {
+	if joined := m.joined.Next(); m.client.Load() == nil {
+		chans.Await(ctx, joined)
+	}
+	if chans.Await(ctx, m.Listening) != nil || ctx.Err() != nil {
+		return nil
+	}
+	return m.client.Load()
+}
+
+func (m *meetings) newMeeting(secret []byte) mainline.Meeting {
+	return mainline.Meeting{
+		Secret:      secret,
+		Self:        m.Host.ID(),
+		EagerFor:    codeEagerFor,
+		Addrs:       m.Addrs,
+		IsConnected: func(p peer.ID) bool { return isConnected(m.Host, p) },
 		Reach: func(ctx context.Context, other mainline.Card) {
-			n.recordCard(other)
-			err := n.Dial(ctx, other.AddrInfo)
-			n.log.Debug("a peer of the Mainline DHT was dialled", "peer", other.ID, "err", err)
-		}}
+			m.recordCard(other)
+			err := m.Dial(ctx, other.AddrInfo)
+			m.Log.Debug("a peer of the Mainline DHT was dialled", "peer", other.ID, "err", err)
+		},
+	}
 }
 
 // recordCard prepares a dial of a peer whose NAT has just opened.
-func (n *Node) recordCard(c mainline.Card) {
-	n.host.Peerstore().AddAddrs(c.ID, c.Addrs, peerstore.TempAddrTTL)
-	if s, ok := n.host.Network().(*swarm.Swarm); ok {
+func (m *meetings) recordCard(c mainline.Card) {
+	m.Host.Peerstore().AddAddrs(c.ID, c.Addrs, peerstore.TempAddrTTL)
+	if s, ok := m.Host.Network().(*swarm.Swarm); ok {
 		s.Backoff().Clear(c.ID)
 	}
-	mustGuess := c.CanGuess && c.IsStrict != n.Mainline().IsStrict
-	n.meetings.mu.Lock()
-	defer n.meetings.mu.Unlock()
-	if n.meetings.mustGuess == nil {
-		n.meetings.mustGuess = map[peer.ID]bool{}
+
+	mustGuess := c.CanGuess && c.IsStrict != m.client.Load().Status().IsStrict
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.mustGuess == nil {
+		m.mustGuess = map[peer.ID]bool{}
 	}
-	limit.MakeRoom(n.meetings.mustGuess, routesMax)
-	n.meetings.mustGuess[c.ID] = mustGuess
+	limit.MakeRoom(m.mustGuess, routesMax)
+	m.mustGuess[c.ID] = mustGuess
 }
 
 // holeLasts is how long routers keep a hole after its connection has been lost. It differs from the times of libp2p,
@@ -137,11 +183,12 @@ const holeLasts = 90 * time.Second
 
 // rememberHole lets a lost connection with a peer of the Mainline DHT come back. libp2p keeps only the addresses that the
 // peer has named, and a peer behind a NAT may not know its outside one.
-func (n *Node) rememberHole(_ network.Network, c network.Conn) {
-	n.meetings.mu.Lock()
-	_, wasMet := n.meetings.mustGuess[c.RemotePeer()]
-	n.meetings.mu.Unlock()
+func (m *meetings) rememberHole(_ network.Network, c network.Conn) {
+	m.mu.Lock()
+	_, wasMet := m.mustGuess[c.RemotePeer()]
+	m.mu.Unlock()
+
 	if addr := c.RemoteMultiaddr(); wasMet && netaddr.Has(addr, ma.P_QUIC_V1) && !netaddr.Relayed(addr) {
-		n.host.Peerstore().AddAddr(c.RemotePeer(), addr, holeLasts)
+		m.Host.Peerstore().AddAddr(c.RemotePeer(), addr, holeLasts)
 	}
 }

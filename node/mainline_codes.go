@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node/internal/discovery/mainline"
 	"github.com/p2pshare/p2pshare/node/kit/chans"
+	"github.com/p2pshare/p2pshare/node/kit/lifecycle"
 	"github.com/p2pshare/p2pshare/node/kit/limit"
 )
 
@@ -40,36 +41,41 @@ func (n *Node) HostInMainline(ctx context.Context, secrets func() [][]byte) {
 }
 
 // HostCodeInMainline dials each peer that calls FindInMainline with one of the secrets, until ctx ends.
-func (n *Node) HostCodeInMainline(ctx context.Context, h Hosting) {
+func (n *Node) HostCodeInMainline(ctx context.Context, h Hosting) { n.meetings.hostCode(ctx, h) }
+
+func (m *meetings) hostCode(ctx context.Context, h Hosting) {
 	if h.Secrets == nil {
 		return
 	}
-	ctx, cancel := n.life.Within(ctx)
+
+	ctx, cancel := m.Life.Within(ctx)
 	defer cancel()
-	client := n.awaitMainlineClient(ctx)
+	client := m.awaitClient(ctx)
 	if client == nil {
 		return
 	}
+
 	var hosting sync.WaitGroup
 	defer hosting.Wait()
 	for _, secret := range h.Secrets() {
-		hosting.Go(func() { client.Meet(ctx, n.newHostMeeting(h, secret)) })
+		hosting.Go(func() { client.Meet(ctx, m.newHostMeeting(h, secret)) })
 	}
 }
 
-func (n *Node) newHostMeeting(h Hosting, secret []byte) mainline.Meeting {
-	m := n.newMeeting(secret)
-	m.IsHost = true
-	m.Posted = h.Posted
+func (m *meetings) newHostMeeting(h Hosting, secret []byte) mainline.Meeting {
+	meeting := m.newMeeting(secret)
+	meeting.IsHost = true
+	meeting.Posted = h.Posted
 	if h.Failed != nil {
-		m.Failed = func(f mainline.Failure) { h.Failed(f.Other.ID, new(explainFailure(f))) }
+		meeting.Failed = func(f mainline.Failure) { h.Failed(f.Other.ID, new(explainFailure(f))) }
 	}
-	dial := m.Reach
-	m.Reach = func(ctx context.Context, guest mainline.Card) {
-		n.EndDead(ctx, guest.ID) // a guest that comes back has noticed the loss of its connection before this peer
+
+	dial := meeting.Reach
+	meeting.Reach = func(ctx context.Context, guest mainline.Card) {
+		m.EndDead(ctx, guest.ID) // a guest that comes back has noticed the loss of its connection before this peer
 		dial(ctx, guest)
 	}
-	return m
+	return meeting
 }
 
 // hostSearch is the guest's side of a meeting, which all callers of FindInMainline with its secret share.
@@ -85,47 +91,56 @@ type hostSearch struct {
 // until ctx ends, and may yield a peer several times. It calls secret once this peer uses the Mainline DHT. WhyNotMet
 // reports if the attempt to connect to a yielded peer has failed.
 func (n *Node) FindInMainline(ctx context.Context, secret func() []byte) iter.Seq[peer.AddrInfo] {
-	return runSearches(n, ctx, func(searching context.Context, found func(peer.AddrInfo)) {
-		client := n.awaitMainlineClient(searching)
+	return runSearches(n, ctx, n.meetings.findHosts(ctx, secret))
+}
+
+// findHosts returns the search for the hosts of a secret. If the deadline of caller ends it, the meeting continues for
+// searchLingers.
+func (m *meetings) findHosts(caller context.Context, secret func() []byte) lifecycle.Search[peer.AddrInfo] {
+	return func(ctx context.Context, found func(peer.AddrInfo)) {
+		client := m.awaitClient(ctx)
 		if client == nil {
 			return
 		}
-		s, leave := n.joinHostSearch(client, secret())
-		for searching.Err() == nil {
+
+		s, leave := m.joinHostSearch(client, secret())
+		for ctx.Err() == nil {
 			news := s.found.Next()
-			for _, host := range n.meetings.copyHosts(s) {
+			for _, host := range m.copyHosts(s) {
 				found(host)
 			}
-			chans.Await(searching, news)
+			chans.Await(ctx, news)
 		}
-		if ctx != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+
+		if caller != nil && errors.Is(caller.Err(), context.DeadlineExceeded) {
 			time.AfterFunc(searchLingers, leave)
 		} else {
 			leave()
 		}
-	})
+	}
 }
 
 // joinHostSearch starts the search for a secret unless it runs. It ends when its last caller leaves, or this peer closes.
-func (n *Node) joinHostSearch(client *mainline.Client, secret []byte) (_ *hostSearch, leave func()) {
-	m := &n.meetings
+func (m *meetings) joinHostSearch(client *mainline.Client, secret []byte) (_ *hostSearch, leave func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.searches == nil {
 		m.searches = map[string]*hostSearch{}
 	}
+
 	s := m.searches[string(secret)]
 	if s == nil {
 		ctx, stop := context.WithCancel(context.Background())
 		s = &hostSearch{stop: stop, hosts: map[peer.ID]peer.AddrInfo{}}
 		m.searches[string(secret)] = s
-		if ctx, end, err := n.life.Use(ctx); err == nil {
+		if ctx, end, err := m.Life.Use(ctx); err == nil {
 			go func() {
 				defer end(&err)
-				client.Meet(ctx, n.newGuestMeeting(s, secret))
+				client.Meet(ctx, m.newGuestMeeting(s, secret))
 			}()
 		}
 	}
+
 	s.callers++
 	return s, func() {
 		m.mu.Lock()
@@ -138,16 +153,16 @@ func (n *Node) joinHostSearch(client *mainline.Client, secret []byte) (_ *hostSe
 	}
 }
 
-func (n *Node) newGuestMeeting(s *hostSearch, secret []byte) mainline.Meeting {
-	m := n.newMeeting(secret)
-	m.Failed = n.meetings.recordFailure
-	m.Reach = func(ctx context.Context, host mainline.Card) {
-		n.meetings.forgetFailure(host.ID)
-		n.recordCard(host)
-		n.meetings.addHost(s, host.AddrInfo)
-		n.Dial(ctx, host.AddrInfo) // the callers get the result from their own dials, but the verdict must wait for it
+func (m *meetings) newGuestMeeting(s *hostSearch, secret []byte) mainline.Meeting {
+	meeting := m.newMeeting(secret)
+	meeting.Failed = m.recordFailure
+	meeting.Reach = func(ctx context.Context, host mainline.Card) {
+		m.forgetFailure(host.ID)
+		m.recordCard(host)
+		m.addHost(s, host.AddrInfo)
+		m.Dial(ctx, host.AddrInfo) // the callers get the result from their own dials, but the verdict must wait for it
 	}
-	return m
+	return meeting
 }
 
 func (m *meetings) addHost(s *hostSearch, host peer.AddrInfo) {

@@ -62,17 +62,20 @@ func (e *NoRouteError) describeObstacle() (text, key string) {
 func (e *NoRouteError) Unwrap() error { return e.Err }
 
 // WhyNotMet returns why the last attempt to meet p through the Mainline DHT has failed, or nil.
-func (n *Node) WhyNotMet(p peer.ID) *NoRouteError {
-	n.meetings.mu.Lock()
-	defer n.meetings.mu.Unlock()
-	if route, ok := n.meetings.routes[p]; ok {
+func (n *Node) WhyNotMet(p peer.ID) *NoRouteError { return n.meetings.lastFailure(p) }
+
+// NextFailedMeeting returns a channel that is closed when WhyNotMet next has news.
+func (n *Node) NextFailedMeeting() <-chan struct{} { return n.meetings.missed.Next() }
+
+// lastFailure returns a copy of the reason why the last meeting with p has failed, or nil.
+func (m *meetings) lastFailure(p peer.ID) *NoRouteError {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if route, ok := m.routes[p]; ok {
 		return &route
 	}
 	return nil
 }
-
-// NextFailedMeeting returns a channel that is closed when WhyNotMet next has news.
-func (n *Node) NextFailedMeeting() <-chan struct{} { return n.meetings.missed.Next() }
 
 func explainFailure(f mainline.Failure) NoRouteError {
 	if f.MayHaveLeft {
@@ -111,12 +114,12 @@ func (m *meetings) forgetFailure(p peer.ID) {
 }
 
 // explainDial returns the result of a dial, as a *NoRouteError if a router is the likely cause.
-func (n *Node) explainDial(p peer.ID, err error) error {
+func (m *meetings) explainDial(p peer.ID, err error) error {
 	if err == nil {
-		n.meetings.forgetFailure(p) // there is a way, so a later failure has another cause
+		m.forgetFailure(p) // there is a way, so a later failure has another cause
 		return nil
 	}
-	if route := n.WhyNotMet(p); route != nil && route.HasKnownCause() {
+	if route := m.lastFailure(p); route != nil && route.HasKnownCause() {
 		route.Err = err
 		return route
 	}

@@ -27,14 +27,26 @@ const (
 
 // AddKnownDevices adds a function that lists devices which may know this one too, the most important first. While this
 // peer uses the Mainline DHT, it meets them there, and stays connected to them.
-func (n *Node) AddKnownDevices(list func(context.Context) []peer.ID) {
-	n.meetings.mu.Lock()
-	defer n.meetings.mu.Unlock()
-	n.meetings.lists = append(n.meetings.lists, list)
-}
+func (n *Node) AddKnownDevices(list func(context.Context) []peer.ID) { n.meetings.addList(list) }
 
 // NextMeeting returns a channel that is closed when a known device is next connected after a wait in the Mainline DHT.
 func (n *Node) NextMeeting() <-chan struct{} { return n.meetings.met.Next() }
+
+// AwaitFirstMeeting gives a known device the time to notice in the Mainline DHT that this peer has begun to look for it.
+// It returns false at once if that time is over.
+func (n *Node) AwaitFirstMeeting(ctx context.Context, p peer.ID) (hasWaited bool) {
+	if !n.meetings.isFirstMeetingDue(p) {
+		return false
+	}
+	n.meetings.awaitKnownDevice(p)(ctx, func(peer.AddrInfo) {})
+	return true
+}
+
+func (m *meetings) addList(list func(context.Context) []peer.ID) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.lists = append(m.lists, list)
+}
 
 // appointment is a meeting with a known device.
 type appointment struct {
@@ -42,18 +54,20 @@ type appointment struct {
 	day  string
 }
 
-// runMainline waits for the absent known devices, until ctx ends.
-func (n *Node) runMainline(ctx context.Context) error {
-	client := n.awaitMainlineClient(ctx)
+// run waits for the absent known devices, until ctx ends.
+func (m *meetings) run(ctx context.Context) error {
+	client := m.awaitClient(ctx)
 	if client == nil {
 		return nil
 	}
+
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { client.Run(ctx) })
+
 	kept := map[appointment]context.CancelFunc{}
 	for range retry.Attempts(ctx, retry.Plan{Min: knownEvery}) {
-		due := n.listAppointments(ctx)
+		due := m.listAppointments(ctx)
 		for a, cancel := range kept {
 			if !slices.Contains(due, a) {
 				cancel()
@@ -64,17 +78,18 @@ func (n *Node) runMainline(ctx context.Context) error {
 			if kept[a] == nil {
 				ctx, cancel := context.WithCancel(ctx)
 				kept[a] = cancel
-				running.Go(func() { n.keepAppointment(ctx, client, a) })
+				running.Go(func() { m.keepAppointment(ctx, client, a) })
 			}
 		}
 	}
 	return nil
 }
 
-func (n *Node) listAppointments(ctx context.Context) (due []appointment) {
-	absent := slices.DeleteFunc(n.meetings.updateKnown(ctx), func(p peer.ID) bool {
-		return p == n.ID() || n.Connected(p) || n.lan.Load().Has(p)
+func (m *meetings) listAppointments(ctx context.Context) (due []appointment) {
+	absent := slices.DeleteFunc(m.updateKnown(ctx), func(p peer.ID) bool {
+		return p == m.Host.ID() || isConnected(m.Host, p) || m.IsNeighbor(p)
 	})
+
 	for _, p := range absent[:min(len(absent), absentMax)] {
 		for _, day := range mainline.ListDays(time.Now()) {
 			due = append(due, appointment{p, day})
@@ -83,19 +98,21 @@ func (n *Node) listAppointments(ctx context.Context) (due []appointment) {
 	return due
 }
 
-func (n *Node) keepAppointment(ctx context.Context, client *mainline.Client, a appointment) {
-	secret, err := mainline.PairSecret(n.key, a.with, a.day)
+func (m *meetings) keepAppointment(ctx context.Context, client *mainline.Client, a appointment) {
+	secret, err := mainline.PairSecret(m.Key, a.with, a.day)
 	if err != nil {
 		return // that ID belongs to no p2pshare
 	}
-	m := n.newMeeting(secret)
-	m.IsHost = n.ID() < a.with
-	m.Only = a.with
-	m.EagerFor = knownEagerFor
-	m.Failed = n.meetings.recordFailureOfKnown
-	client.Meet(ctx, m)
-	if n.Connected(a.with) {
-		n.meetings.met.Ring()
+
+	meeting := m.newMeeting(secret)
+	meeting.IsHost = m.Host.ID() < a.with
+	meeting.Only = a.with
+	meeting.EagerFor = knownEagerFor
+	meeting.Failed = m.recordFailureOfKnown
+	client.Meet(ctx, meeting)
+
+	if isConnected(m.Host, a.with) {
+		m.met.Ring()
 	}
 }
 
@@ -143,24 +160,15 @@ func (m *meetings) isFirstMeetingDue(p peer.ID) bool {
 	return time.Since(m.known[p]) < wait
 }
 
-// AwaitFirstMeeting gives a known device the time to notice in the Mainline DHT that this peer has begun to look for it.
-// It returns false at once if that time is over.
-func (n *Node) AwaitFirstMeeting(ctx context.Context, p peer.ID) (hasWaited bool) {
-	if !n.meetings.isFirstMeetingDue(p) {
-		return false
-	}
-	n.awaitKnownDevice(p)(ctx, func(peer.AddrInfo) {})
-	return true
-}
-
 // awaitKnownDevice returns a search that waits for the first meeting with a device, because this peer may just have started.
-func (n *Node) awaitKnownDevice(p peer.ID) lifecycle.Search[peer.AddrInfo] {
+func (m *meetings) awaitKnownDevice(p peer.ID) lifecycle.Search[peer.AddrInfo] {
 	return func(ctx context.Context, found func(peer.AddrInfo)) {
-		if n.AwaitMainline(ctx).Nodes == 0 {
+		if m.client.Load().AwaitStatus(ctx).Nodes == 0 {
 			return
 		}
-		for n.meetings.isFirstMeetingDue(p) && lifecycle.Sleep(ctx, knownEvery/10) == nil {
-			if addr := n.AddrOf(p); addr != nil {
+
+		for m.isFirstMeetingDue(p) && lifecycle.Sleep(ctx, knownEvery/10) == nil {
+			if addr := remoteAddrOf(m.Host, p); addr != nil {
 				found(peer.AddrInfo{ID: p, Addrs: []ma.Multiaddr{addr}})
 				return
 			}

@@ -74,7 +74,7 @@ func TestTheAddressOfALostConnectionIsKeptForAPeerOfMainline(t *testing.T) {
 	cfg := Config{Mainline: true, MainlineNodes: []string{"127.0.0.1:1"}, Listen: []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/udp/0/quic-v1")}}
 	ann, _ := start(t, cfg)
 	bob, _ := start(t, cfg)
-	ann.recordCard(mainline.Card{AddrInfo: bob.AddrInfo()})
+	ann.meetings.recordCard(mainline.Card{AddrInfo: bob.AddrInfo()})
 	if err := ann.Dial(t.Context(), bob.AddrInfo()); err != nil {
 		t.Fatal(err)
 	}

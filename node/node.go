@@ -47,6 +47,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node/internal/discovery/ipfs"
 	"github.com/p2pshare/p2pshare/node/internal/discovery/kademlia"
+	"github.com/p2pshare/p2pshare/node/internal/discovery/mainline"
 	"github.com/p2pshare/p2pshare/node/internal/discovery/neighbors"
 	"github.com/p2pshare/p2pshare/node/internal/reach/capacity"
 	"github.com/p2pshare/p2pshare/node/internal/reach/liveness"
@@ -196,11 +197,11 @@ type Node struct {
 
 	gate     *membership.Gate // nil in an open network
 	excluded exclusions
-	meetings meetings
+	meetings *meetings
 
 	visitorSlots visitorSlots
 
-	joining    sync.Mutex           // held by UseIPFS and UseMainline
+	joining    sync.Mutex           // held by UseIPFS
 	joinedIPFS chan struct{}        // closed when ipfs is set
 	autoRelay  *autorelay.AutoRelay // nil while this peer looks for no relays; set by New, or under joining
 
@@ -293,7 +294,8 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 	}
 
 	n.transports = transports.New(n.key, cfg.Proxy)
-	n.host, err = n.newHost()
+	sockets := new(mainline.Sockets)
+	n.host, err = n.newHost(sockets)
 	if err != nil {
 		return nil, err
 	}
@@ -321,6 +323,19 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		Changed:     n.NextChange,
 		Log:         n.log,
 	})
+
+	n.meetings = &meetings{meetingsConfig: meetingsConfig{
+		Host:       n.host,
+		Key:        n.key,
+		Sockets:    sockets,
+		Life:       &n.life,
+		Listening:  n.listening,
+		Addrs:      n.cardAddrs,
+		Dial:       n.Dial,
+		EndDead:    n.checker.EndDead,
+		IsNeighbor: func(p peer.ID) bool { return n.lan.Load().Has(p) },
+		Log:        n.log,
+	}}
 
 	n.punch = punch.New(n.host, n.transports, n.webrtc, n.streams, n.bulk.MovesContent, n.log)
 	if cfg.Host == nil {
@@ -440,7 +455,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 
 	if n.dht != nil {
 		g.Go(func() error { return n.dht.Run(ctx) })
-		g.Go(func() error { return n.runMainline(ctx) })
+		g.Go(func() error { return n.meetings.run(ctx) })
 	}
 	g.Go(func() error {
 		if chans.Await(ctx, n.joinedIPFS) != nil {

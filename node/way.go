@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/peerstore"
@@ -77,8 +78,11 @@ func (n *Node) ContentVia(p peer.ID) (via Via, ok bool) {
 	return "", false
 }
 
-func (n *Node) Connected(p peer.ID) bool {
-	return n.host.Network().Connectedness(p) == network.Connected
+func (n *Node) Connected(p peer.ID) bool { return isConnected(n.host, p) }
+
+// isConnected reports whether h has a connection to p that no relay limits.
+func isConnected(h host.Host, p peer.ID) bool {
+	return h.Network().Connectedness(p) == network.Connected
 }
 
 // StreamsTo returns how many streams of a protocol this peer has opened to p.
