@@ -48,7 +48,7 @@ func (n *Node) connectPeer(ctx context.Context, p peer.AddrInfo, askDHT bool, di
 	defer n.recordExclusion(ctx, p.ID)
 	defer func() {
 		loss := judgeAttempt(err, nil)
-		err = n.markLoss(p.ID, loss, n.meetings.explainDial(p.ID, n.explainClosedRelay(p, err)))
+		err = n.losses.markLoss(p.ID, loss, n.meetings.explainDial(p.ID, n.explainClosedRelay(p, err)))
 	}()
 	if n.Connected(p.ID) {
 		return n.dialWithDHTFallback(ctx, p, askDHT, dial)

@@ -59,7 +59,7 @@ func (n *Node) sayGoodbyeTo(ctx context.Context, p peer.ID) {
 func (n *Node) listenForGoodbyes() {
 	n.AdmitOutsiders(goodbyeProtocol)
 	n.Handle(goodbyeProtocol, HandlerConfig{PerPeer: 1}, func(_ context.Context, s network.Stream) error {
-		n.goodbyes.record(s.Conn().RemotePeer())
+		n.losses.goodbyes.record(s.Conn().RemotePeer())
 		return nil
 	})
 }

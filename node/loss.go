@@ -54,12 +54,19 @@ type lossError struct {
 func (e *lossError) Error() string   { return e.cause.Error() }
 func (e *lossError) Unwrap() []error { return []error{e.cause, e.loss} }
 
+// lossTracker adds a Loss to the errors of dials and streams. It owns the goodbyes that this peer has received. Its methods
+// are safe for concurrent use.
+type lossTracker struct {
+	noteUse  func(network.Conn) // keeps a connection from being closed as idle
+	goodbyes goodbyes
+}
+
 // markLoss adds a loss to err, or the goodbye of p if there was one. loss may be empty.
-func (n *Node) markLoss(p peer.ID, loss Loss, err error) error {
+func (t *lossTracker) markLoss(p peer.ID, loss Loss, err error) error {
 	switch {
 	case err == nil, errors.Is(err, context.Canceled):
 		return err
-	case n.goodbyes.has(p):
+	case t.goodbyes.has(p):
 		return ErrGoodbye.Mark(err)
 	case loss == "":
 		return err
@@ -101,29 +108,37 @@ func isTimeout(err error) bool {
 }
 
 // markStreamLoss is for the errors of reads and writes. Each of them is a loss, except the end of the stream and a refusal.
-func (n *Node) markStreamLoss(p peer.ID, err error) error {
+func (t *lossTracker) markStreamLoss(p peer.ID, err error) error {
 	switch {
 	case err == nil, err == io.EOF:
 		return err
 	case errors.Is(err, multistream.ErrNotSupported[protocol.ID]{}): // the answer to the stream's protocol comes with the first data
 		return err
 	case isTimeout(err):
-		return n.markLoss(p, ErrSilent, err)
+		return t.markLoss(p, ErrSilent, err)
 	}
-	return n.markLoss(p, ErrBroken, err)
+	return t.markLoss(p, ErrBroken, err)
 }
 
 // watchedStream is a libp2p stream whose errors have a Loss.
 type watchedStream struct {
 	network.Stream
-	node *Node
+	losses *lossTracker
 }
 
 // watchStream is called for each stream that is opened or accepted. It also keeps the connection from being closed as idle.
-func (n *Node) watchStream(s network.Stream) network.Stream {
-	n.checker.NoteUse(s.Conn())
-	n.goodbyes.forgetIfBack(s.Conn())
-	return watchedStream{s, n}
+func (t *lossTracker) watchStream(s network.Stream) network.Stream {
+	t.noteUse(s.Conn())
+	t.goodbyes.forgetIfBack(s.Conn())
+	return watchedStream{s, t}
+}
+
+// watchOpened takes the results of a call that opens a stream; see watchStream.
+func (t *lossTracker) watchOpened(s network.Stream, err error) (network.Stream, error) {
+	if err != nil {
+		return nil, err
+	}
+	return t.watchStream(s), nil
 }
 
 func (s watchedStream) Read(b []byte) (int, error) {
@@ -142,21 +157,21 @@ func (s watchedStream) markLoss(err error) error {
 	if err == nil {
 		return nil
 	}
-	return s.node.markStreamLoss(s.Conn().RemotePeer(), err)
+	return s.losses.markStreamLoss(s.Conn().RemotePeer(), err)
 }
 
 // watchedBulk is a bulk connection whose errors have a Loss.
 type watchedBulk struct {
 	*transports.BulkConn
-	node *Node
+	losses *lossTracker
 }
 
 func (c watchedBulk) Read(b []byte) (int, error) {
 	count, err := c.BulkConn.Read(b)
-	return count, c.node.markStreamLoss(c.Peer(), err)
+	return count, c.losses.markStreamLoss(c.Peer(), err)
 }
 
 func (c watchedBulk) Write(b []byte) (int, error) {
 	count, err := c.BulkConn.Write(b)
-	return count, c.node.markStreamLoss(c.Peer(), err)
+	return count, c.losses.markStreamLoss(c.Peer(), err)
 }

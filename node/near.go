@@ -52,7 +52,7 @@ func (n *Node) OpenNear(ctx context.Context, p peer.ID, proto protocol.ID) (_ St
 		n.lan.Load().NoteUnreachable(p)
 		return nil, err
 	}
-	return watchedBulk{c, n}, nil
+	return watchedBulk{c, n.losses}, nil
 }
 
 // HandleBulk serves a protocol with fn over libp2p streams, like Handle, and over bulk connections, with
@@ -70,7 +70,7 @@ func (n *Node) HandleBulk(proto protocol.ID, streams, bulk HandlerConfig, fn fun
 		if n.gate != nil && !n.gate.AllowsCaller(c.Peer(), proto) {
 			return errOnlyForMembers
 		}
-		return fn(ctx, watchedBulk{c, n})
+		return fn(ctx, watchedBulk{c, n.losses})
 	})
 }
 
@@ -92,7 +92,7 @@ func (n *Node) OpenBulk(ctx context.Context, p peer.ID, proto protocol.ID) (_ St
 	if err != nil {
 		return nil, err
 	}
-	return watchedBulk{c, n}, nil
+	return watchedBulk{c, n.losses}, nil
 }
 
 // IsBulkOverQUIC reports whether a result of OpenBulk runs over QUIC, and not over TCP.

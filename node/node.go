@@ -219,7 +219,7 @@ type Node struct {
 	outside      externalAddrs
 	callers      privateCallers
 	relayed      relayedPeers
-	goodbyes     goodbyes
+	losses       *lossTracker
 	ownAddrs     netaddr.LinkChooser
 	moves        moveTracker
 
@@ -306,6 +306,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 	}
 
 	n.checker = liveness.New(n.host, !cfg.hasRealSockets(), cfg.Machine, cfg.Proxy, n.bulk.MovesContent, n.log)
+	n.losses = &lossTracker{noteUse: n.checker.NoteUse}
 	n.listenForGoodbyes()
 	n.bootstrapper = newBootstrapper(bootstrapperConfig{
 		Host:        n.host,

@@ -68,12 +68,12 @@ func (n *Node) Open(ctx context.Context, p peer.ID, proto protocol.ID, o OpenOpt
 	}
 
 	conns := n.host.Network().ConnsToPeer(p)
-	defer func() { err = n.markLoss(p, judgeAttempt(err, conns), err) }()
+	defer func() { err = n.losses.markLoss(p, judgeAttempt(err, conns), err) }()
 	if o.Redial {
 		ctx = network.WithForceDirectDial(ctx, "redial")
 	}
 	if o.Relay {
-		return n.watchOpened(n.host.NewStream(network.WithAllowLimitedConn(ctx, "metadata"), p, proto))
+		return n.losses.watchOpened(n.host.NewStream(network.WithAllowLimitedConn(ctx, "metadata"), p, proto))
 	}
 
 	if n.host.Network().Connectedness(p) == network.Limited {
@@ -86,15 +86,7 @@ func (n *Node) Open(ctx context.Context, p peer.ID, proto protocol.ID, o OpenOpt
 		}
 	}
 
-	return n.watchOpened(n.host.NewStream(ctx, p, proto))
-}
-
-// watchOpened takes the results of a call that opens a stream; see watchStream.
-func (n *Node) watchOpened(s network.Stream, err error) (network.Stream, error) {
-	if err != nil {
-		return nil, err
-	}
-	return n.watchStream(s), nil
+	return n.losses.watchOpened(n.host.NewStream(ctx, p, proto))
 }
 
 // DialStream connects to p like Connect, and opens a stream for proto. After a new connection, Open waits until p
@@ -119,14 +111,14 @@ func (n *Node) DialStream(ctx context.Context, p peer.AddrInfo, proto protocol.I
 	conns := n.host.Network().ConnsToPeer(p.ID)
 	s, err := n.host.Network().NewStream(ctx, p.ID)
 	if err != nil {
-		return nil, n.markLoss(p.ID, judgeAttempt(err, conns), err)
+		return nil, n.losses.markLoss(p.ID, judgeAttempt(err, conns), err)
 	}
 
 	if err := s.SetProtocol(proto); err != nil {
 		s.Reset()
 		return nil, err
 	}
-	return n.watchStream(&unlistedStream{s, multistream.NewMSSelect(s, proto)}), nil
+	return n.losses.watchStream(&unlistedStream{s, multistream.NewMSSelect(s, proto)}), nil
 }
 
 // connectWithoutIdentify is libp2p's host.Connect, except that it does not wait until p has listed its protocols.
@@ -166,7 +158,7 @@ func (s *unlistedStream) CloseWrite() error {
 // Run.
 func (n *Node) Handle(proto protocol.ID, c HandlerConfig, fn func(context.Context, network.Stream) error) {
 	n.streams.Handle(n.host, proto, serving.HandlerConfig(c), func(ctx context.Context, s network.Stream) error {
-		return fn(ctx, n.watchStream(s))
+		return fn(ctx, n.losses.watchStream(s))
 	})
 }
 

@@ -177,8 +177,8 @@ func (n *Node) tryOpenContent(ctx context.Context, p peer.ID, proto protocol.ID,
 		}
 	}
 
-	s, err := n.watchOpened(n.openStreamOn(ctx, c, proto))
-	return s, n.markLoss(p, judgeAttempt(err, []network.Conn{c}), err)
+	s, err := n.losses.watchOpened(n.openStreamOn(ctx, c, proto))
+	return s, n.losses.markLoss(p, judgeAttempt(err, []network.Conn{c}), err)
 }
 
 func (n *Node) openStreamOn(ctx context.Context, c network.Conn, proto protocol.ID) (network.Stream, error) {
