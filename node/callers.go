@@ -29,22 +29,28 @@ const callerWait = 5 * time.Second
 
 // IsLocal reports whether a connected peer is on a private network or on this machine. Unlike ViaLAN, it is false for a
 // peer that has called through a port proxy. It may wait some seconds for a peer that has just connected.
-func (n *Node) IsLocal(p peer.ID) bool {
-	if n.lan.Load().Has(p) || n.callers.askers.has(p) {
+func (n *Node) IsLocal(p peer.ID) bool { return n.lan.isLocal(p) }
+
+func (h *neighborhood) isLocal(p peer.ID) bool {
+	if h.isNeighbor(p) || h.callers.askers.has(p) {
 		return true
 	}
-	return slices.ContainsFunc(n.host.Network().ConnsToPeer(p), func(c network.Conn) bool {
-		if netaddr.ViaConn(c) != ViaLAN {
+
+	return slices.ContainsFunc(h.conns.ConnsToPeer(p), func(c network.Conn) bool {
+		switch {
+		case netaddr.ViaConn(c) != ViaLAN:
 			return false
+		case c.Stat().Direction == network.DirOutbound:
+			return true
 		}
-		return c.Stat().Direction == network.DirOutbound || (!n.isRouter(c.RemoteMultiaddr()) && !n.callers.hasDialedPublicAddr(c))
+		return !h.isRouter(c.RemoteMultiaddr()) && !h.callers.hasDialedPublicAddr(c)
 	})
 }
 
 // isRouter reports whether a has the address of a router that leads to the internet.
-func (n *Node) isRouter(a ma.Multiaddr) bool {
+func (h *neighborhood) isRouter(a ma.Multiaddr) bool {
 	ip, ok := netaddr.IPOf(a)
-	return ok && !ip.IsLoopback() && slices.Contains(netaddr.GatewaysOf(n.cfg.Machine), ip.WithZone(""))
+	return ok && !ip.IsLoopback() && slices.Contains(netaddr.GatewaysOf(h.config.Machine), ip.WithZone(""))
 }
 
 // privateCallers knows what the peers that call from private addresses have dialed. Its methods are safe for concurrent use.

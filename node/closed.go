@@ -76,12 +76,14 @@ func (n *Node) IsOutsider(p peer.ID) bool {
 // WantFromOutsiders is like Want, but asks the devices on the local network that have no NetworkKey. The question does not say
 // who asks. In an open network it yields nothing.
 func (n *Node) WantFromOutsiders(ctx context.Context, key mh.Multihash) iter.Seq[peer.AddrInfo] {
-	return untilNodeCloses(n, ctx, func(ctx context.Context) iter.Seq[peer.AddrInfo] { return n.lan.Load().WantFromOutsiders(ctx, key) })
+	return untilNodeCloses(n, ctx, func(ctx context.Context) iter.Seq[peer.AddrInfo] {
+		return n.lan.network().WantFromOutsiders(ctx, key)
+	})
 }
 
 // OverheardOutsiders receives the devices without the NetworkKey that have appeared on the local network, so that Connect can
 // find them. Call it after Listening. Only one goroutine should read the channel.
-func (n *Node) OverheardOutsiders() <-chan peer.ID { return n.lan.Load().Overheard() }
+func (n *Node) OverheardOutsiders() <-chan peer.ID { return n.lan.network().Overheard() }
 
 // compareKeys returns a KeyMismatch if the connected peer p is known to be in another network, and otherwise nil.
 func (n *Node) compareKeys(p peer.ID) error {

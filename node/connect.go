@@ -44,7 +44,7 @@ func (n *Node) connectPeer(ctx context.Context, p peer.AddrInfo, askDHT bool, di
 	if p.ID == n.ID() {
 		return Errorf("connect to %s: it is this device itself", p.ID)
 	}
-	p.Addrs = slices.Concat(p.Addrs, n.lan.Load().Addrs(p.ID), n.lan.Load().OutsiderAddrs(p.ID))
+	p.Addrs = slices.Concat(p.Addrs, n.lan.network().Addrs(p.ID), n.lan.network().OutsiderAddrs(p.ID))
 	defer n.recordExclusion(ctx, p.ID)
 	defer func() {
 		loss := judgeAttempt(err, nil)

@@ -78,54 +78,17 @@ type Twin struct {
 	Seen  time.Time
 }
 
-// openLAN starts to look for neighbors on the local network. It returns nil if this is disabled or fails.
-// After a failure, the peer runs without the local network, and LANStatus returns the error.
-func (n *Node) openLAN() *neighbors.Network {
-	if n.cfg.NoMulticast || n.cfg.Offline || n.cfg.Host != nil {
-		return nil
-	}
+func (n *Node) HasLAN() bool { return n.lan.network() != nil }
 
-	l, err := neighbors.Open(neighbors.Config{
-		Port:       n.cfg.LANPort,
-		Key:        n.key,
-		NetworkKey: n.cfg.NetworkKey,
-		Alias:      n.Alias(),
-		Visitor:    n.cfg.Role == RoleVisitor,
-		Listens:    n.host.Network().ListenAddresses,
-		Match:      n.match,
-		Machine:    n.cfg.Machine,
-		Log:        n.log,
-	})
-	if err != nil {
-		n.log.Warn("no local network", "err", err)
-		n.lanErr.Store(&err)
-		return nil
-	}
-
-	n.lan.Store(l)
-	return l
-}
-
-func (n *Node) HasLAN() bool { return n.lan.Load() != nil }
-
-func (n *Node) LANStatus() LANStatus {
-	if l := n.lan.Load(); l != nil {
-		s := l.Status()
-		return LANStatus{Err: s.Err, Port: s.Port, Links: exportLinks(s.Links)}
-	}
-	if err := n.lanErr.Load(); err != nil {
-		return LANStatus{Err: *err}
-	}
-	return LANStatus{Err: ErrNoLAN}
-}
+func (n *Node) LANStatus() LANStatus { return n.lan.status() }
 
 // LANChanged must be called when this peer starts or stops providing content or names. It notifies the
 // neighbors after a short delay, so that they repeat their questions to this peer.
-func (n *Node) LANChanged() { n.lan.Load().OffersChanged() }
+func (n *Node) LANChanged() { n.lan.network().OffersChanged() }
 
 // Neighbors returns the peers on the local networks, ordered by ID. A node with RoleVisitor knows only the
 // peers that have answered it.
-func (n *Node) Neighbors() []Neighbor { return exportNeighbors(n.lan.Load().Neighbors()) }
+func (n *Node) Neighbors() []Neighbor { return exportNeighbors(n.lan.network().Neighbors()) }
 
 // WatchNeighbors yields Neighbors now and after each change, until ctx ends. It merges changes that happen
 // while the caller is busy. It first waits until Run listens. Without a local network it yields nothing.
@@ -133,7 +96,7 @@ func (n *Node) WatchNeighbors(ctx context.Context) iter.Seq[[]Neighbor] {
 	return untilNodeCloses(n, ctx, func(ctx context.Context) iter.Seq[[]Neighbor] {
 		chans.Await(ctx, n.Listening())
 		return func(yield func([]Neighbor) bool) {
-			for all := range n.lan.Load().Watch(ctx) {
+			for all := range n.lan.network().Watch(ctx) {
 				if !yield(exportNeighbors(all)) {
 					return
 				}
@@ -144,7 +107,7 @@ func (n *Node) WatchNeighbors(ctx context.Context) iter.Seq[[]Neighbor] {
 
 // Greet sends a hello to the local networks. Peers there usually answer within milliseconds, and Neighbors
 // then includes them. All roles except RoleVisitor do this at start.
-func (n *Node) Greet() { n.lan.Load().Greet() }
+func (n *Node) Greet() { n.lan.network().Greet() }
 
 // HandleWant sets the function that answers questions from the local network. Its arguments are the peer that
 // asks, and the first 8 bytes of a key's digest. It reports whether this peer provides such a key to the
@@ -155,13 +118,7 @@ func (n *Node) HandleWant(fn func(asker peer.ID, prefix []byte) bool) {
 
 // HandleWantFrom is like HandleWant, but fn also gets the address from which the question has come.
 func (n *Node) HandleWantFrom(fn func(asker peer.ID, from netip.Addr, prefix []byte) bool) {
-	n.match = func(asker peer.ID, from netip.Addr, prefix []byte) bool {
-		has := fn(asker, from, prefix)
-		if has {
-			n.callers.askers.add(asker)
-		}
-		return has
-	}
+	n.lan.handleWant(fn)
 }
 
 // Want asks the local networks for providers of keys, and yields each answering peer once, until ctx ends. It
@@ -171,13 +128,13 @@ func (n *Node) HandleWantFrom(fn func(asker peer.ID, from netip.Addr, prefix []b
 // The answers are hints, because any peer can claim to have anything.
 func (n *Node) Want(ctx context.Context, keys ...mh.Multihash) iter.Seq[peer.AddrInfo] {
 	return untilNodeCloses(n, ctx, func(ctx context.Context) iter.Seq[peer.AddrInfo] {
-		return n.lan.Load().Want(ctx, keys...)
+		return n.lan.network().Want(ctx, keys...)
 	})
 }
 
 // Twin returns another machine on the local network with this peer's identity, if any.
 func (n *Node) Twin() (t Twin, ok bool) {
-	twin, ok := n.lan.Load().Twin()
+	twin, ok := n.lan.network().Twin()
 	return Twin(twin), ok
 }
 
@@ -199,7 +156,7 @@ func (n *Node) Probe(ctx context.Context, r netip.Prefix) (err error) {
 		return err
 	}
 
-	l := n.lan.Load()
+	l := n.lan.network()
 	if l == nil {
 		return n.LANStatus().Err
 	}

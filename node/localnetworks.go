@@ -30,7 +30,7 @@ func (n *Node) LocalNetworks() []LocalNetwork {
 	if n.cfg.Host != nil { // a mock network has no interfaces
 		return nil
 	}
-	return n.localNetworks.Networks()
+	return n.lan.subnets.Networks()
 }
 
 // Tunnels is like LocalNetworks for the subnets of tunnels, such as those of a VPN.
@@ -38,7 +38,7 @@ func (n *Node) Tunnels() []netip.Prefix {
 	if n.cfg.Host != nil {
 		return nil
 	}
-	return n.localNetworks.Tunnels()
+	return n.lan.subnets.Tunnels()
 }
 
 // IsPrivateTunnel reports whether an entry of Tunnels can be part of a local network. A tailnet can't, and neither can a tunnel
@@ -62,7 +62,7 @@ func (n *Node) RouteTo(addr netip.Addr) Route {
 	if n.cfg.Host != nil {
 		return Route{}
 	}
-	return Route(n.localNetworks.RouteTo(addr))
+	return Route(n.lan.subnets.RouteTo(addr))
 }
 
 // ListRoutes returns the route of each direct connection to p that is of the kind via.
@@ -77,7 +77,7 @@ func (n *Node) ListRoutes(p peer.ID, via Via) (routes []Route) {
 			continue
 		}
 		zone, _ := c.RemoteMultiaddr().ValueForProtocol(ma.P_IP6ZONE) // only a link-local address has one
-		routes = append(routes, Route(n.localNetworks.RouteOfConn(transports.LocalIPOf(c), addr.WithZone(zone))))
+		routes = append(routes, Route(n.lan.subnets.RouteOfConn(transports.LocalIPOf(c), addr.WithZone(zone))))
 	}
 	return routes
 }

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -34,7 +33,7 @@ func (n *Node) OpenNear(ctx context.Context, p peer.ID, proto protocol.ID) (_ St
 		return nil, err
 	}
 	defer end(&err)
-	addr := n.findLANDialAddr(p)
+	addr := n.lan.findDialAddr(p)
 	if addr == nil || !n.bulk.Available() {
 		return nil, ErrNoBulk
 	}
@@ -42,14 +41,14 @@ func (n *Node) OpenNear(ctx context.Context, p peer.ID, proto protocol.ID) (_ St
 		ctx, cancel := context.WithTimeout(ctx, transports.BulkDialTimeout)
 		defer cancel()
 		if err := n.host.Connect(network.WithForceDirectDial(ctx, "near"), peer.AddrInfo{ID: p, Addrs: []ma.Multiaddr{addr}}); err != nil {
-			n.lan.Load().NoteUnreachable(p)
+			n.lan.network().NoteUnreachable(p)
 			return nil, err
 		}
 		return nil, ErrNoBulk
 	}
 	c, err := n.bulk.Dial(ctx, p, proto, addr)
 	if err != nil {
-		n.lan.Load().NoteUnreachable(p)
+		n.lan.network().NoteUnreachable(p)
 		return nil, err
 	}
 	return watchedBulk{c, n.losses}, nil
@@ -84,7 +83,7 @@ func (n *Node) OpenBulk(ctx context.Context, p peer.ID, proto protocol.ID) (_ St
 	}
 	defer end(&err)
 	var c *transports.BulkConn
-	if near := n.findLANDialAddr(p); near != nil && netaddr.ConnectedDirectly(n.host.Network(), p) {
+	if near := n.lan.findDialAddr(p); near != nil && netaddr.ConnectedDirectly(n.host.Network(), p) {
 		c, err = n.bulk.Dial(ctx, p, proto, near)
 	} else {
 		c, err = n.bulk.Open(ctx, p, proto)
@@ -99,24 +98,4 @@ func (n *Node) OpenBulk(ctx context.Context, p peer.ID, proto protocol.ID) (_ St
 func IsBulkOverQUIC(s Stream) bool {
 	c, isBulk := s.(watchedBulk)
 	return isBulk && c.IsQUIC()
-}
-
-// findLANDialAddr returns an address at which p can be dialled on the local network. It is nil if p is already
-// connected over the local network, or if p has sent nothing there since the last dial to it failed.
-func (n *Node) findLANDialAddr(p peer.ID) ma.Multiaddr {
-	addrs := n.lan.Load().NearAddrs(p)
-	if len(addrs) == 0 {
-		return nil
-	}
-	for _, c := range n.host.Network().ConnsToPeer(p) {
-		to, ok := netaddr.IPOf(c.RemoteMultiaddr())
-		ok = ok && !netaddr.Relayed(c.RemoteMultiaddr())
-		if netaddr.ViaConn(c) == ViaLAN || slices.ContainsFunc(addrs, func(a ma.Multiaddr) bool { ip, _ := netaddr.IPOf(a); return ok && ip == to }) {
-			return nil
-		}
-	}
-	if i := slices.IndexFunc(addrs, netaddr.IsPlainTCP); i >= 0 {
-		return addrs[i]
-	}
-	return nil
 }

@@ -54,7 +54,6 @@ import (
 	"github.com/p2pshare/p2pshare/node/internal/reach/punch"
 	"github.com/p2pshare/p2pshare/node/internal/reach/relay"
 	"github.com/p2pshare/p2pshare/node/internal/self/home"
-	"github.com/p2pshare/p2pshare/node/internal/self/localnet"
 	"github.com/p2pshare/p2pshare/node/internal/self/netaddr"
 	"github.com/p2pshare/p2pshare/node/internal/streams/membership"
 	"github.com/p2pshare/p2pshare/node/internal/streams/serving"
@@ -191,9 +190,9 @@ type Node struct {
 	key   crypto.PrivKey
 	host  host.Host
 	gater closingGater
-	dht   *kademlia.DHT                     // nil if Config.NoDHT or Config.Offline is set
-	ipfs  atomic.Pointer[ipfs.Client]       // nil while this peer does not use the public IPFS DHT
-	lan   atomic.Pointer[neighbors.Network] // nil before Run has joined the local network, or if that failed
+	dht   *kademlia.DHT               // nil if Config.NoDHT or Config.Offline is set
+	ipfs  atomic.Pointer[ipfs.Client] // nil while this peer does not use the public IPFS DHT
+	lan   *neighborhood
 
 	gate     *membership.Gate // nil in an open network
 	excluded exclusions
@@ -205,10 +204,6 @@ type Node struct {
 	joinedIPFS chan struct{}        // closed when ipfs is set
 	autoRelay  *autorelay.AutoRelay // nil while this peer looks for no relays; set by New, or under joining
 
-	alias  atomic.Pointer[string]
-	lanErr atomic.Pointer[error]                  // why the local network could not be opened
-	match  func(peer.ID, netip.Addr, []byte) bool // answers questions from the local network; set by HandleWant; may be nil
-
 	listening    chan struct{} // closed when the listeners are open
 	listenedAt   time.Time     // when the listeners were opened; read it only after n.listening is closed
 	changed      chan struct{} // capacity 1, so that signals for Changed are merged
@@ -217,13 +212,10 @@ type Node struct {
 	bootstrapper *bootstrapper
 	learnt       learntPeers
 	outside      externalAddrs
-	callers      privateCallers
 	relayed      relayedPeers
 	losses       *lossTracker
 	ownAddrs     netaddr.LinkChooser
 	moves        moveTracker
-
-	localNetworks localnet.Finder
 
 	checker    *liveness.Checker
 	streams    *serving.Handlers
@@ -264,7 +256,6 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		}
 	}()
 
-	n.SetAlias(cfg.Alias)
 	n.streams = serving.New(n.log)
 	n.limits = limitsForRole(cfg.Role)
 	n.ports.init(func() netip.Addr { return n.punch.IP4() })
@@ -272,7 +263,6 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 	n.ownAddrs.Machine = cfg.Machine
 	n.ownAddrs.Announced = cfg.Announce
 	n.moves.init()
-	n.localNetworks.Machine = cfg.Machine
 
 	if n.InClosedNetwork() && cfg.IPFS {
 		return nil, ErrClosedNetwork
@@ -305,6 +295,16 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		return nil, err
 	}
 
+	n.lan = newNeighborhood(n.host.Network(), neighbors.Config{
+		Port:       cfg.LANPort,
+		Key:        n.key,
+		NetworkKey: cfg.NetworkKey,
+		Alias:      cfg.Alias,
+		Visitor:    cfg.Role == RoleVisitor,
+		Machine:    cfg.Machine,
+		Log:        n.log,
+	})
+
 	n.checker = liveness.New(n.host, !cfg.hasRealSockets(), cfg.Machine, cfg.Proxy, n.bulk.MovesContent, n.log)
 	n.losses = &lossTracker{noteUse: n.checker.NoteUse}
 	n.listenForGoodbyes()
@@ -334,7 +334,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		Addrs:      n.cardAddrs,
 		Dial:       n.Dial,
 		EndDead:    n.checker.EndDead,
-		IsNeighbor: func(p peer.ID) bool { return n.lan.Load().Has(p) },
+		IsNeighbor: n.lan.isNeighbor,
 		Log:        n.log,
 	}}
 
@@ -428,12 +428,14 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	recordCallers, err := n.callers.watchIdentify(n.host)
+	recordCallers, err := n.lan.callers.watchIdentify(n.host)
 	if err != nil {
 		return err
 	}
 
-	l := n.openLAN()
+	if n.cfg.usesLAN() {
+		n.lan.open()
+	}
 	n.listenedAt = time.Now()
 	n.opened.Do(func() { close(n.listening) })
 
@@ -441,7 +443,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	g.Go(func() error { return closeUnidentified(ctx) })
 	g.Go(func() error { return recordCallers(ctx) })
 	g.Go(func() error { return n.bulk.Run(ctx) })
-	if l != nil {
+	if l := n.lan.network(); l != nil {
 		g.Go(func() error { return l.Run(ctx) })
 	}
 
@@ -589,14 +591,10 @@ func (n *Node) Key() crypto.PrivKey { return n.key }
 func (n *Node) Dir() string { return n.cfg.Dir }
 
 // Alias returns the name that this peer gives itself.
-func (n *Node) Alias() string { return *n.alias.Load() }
+func (n *Node) Alias() string { return *n.lan.alias.Load() }
 
 // SetAlias replaces Config.Alias, and announces the new name to the neighbors.
-func (n *Node) SetAlias(alias string) {
-	alias = neighbors.CutAlias(alias)
-	n.alias.Store(&alias)
-	n.lan.Load().SetAlias(alias)
-}
+func (n *Node) SetAlias(alias string) { n.lan.setAlias(alias) }
 
 func (n *Node) Role() Role { return n.cfg.Role }
 

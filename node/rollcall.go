@@ -51,7 +51,7 @@ func (n *Node) RollCall(ctx context.Context) (a Absent) {
 	a = n.absentByConfig()
 	var g sync.WaitGroup
 	g.Go(func() { n.setAbsentBootstrapPeers(&a, n.callBootstrapPeers(ctx)) })
-	g.Go(func() { a.LAN, a.Neighbors = n.callNeighbors(ctx) })
+	g.Go(func() { a.LAN, a.Neighbors = n.lan.callNeighbors(ctx) })
 	if client := n.ipfs.Load(); client != nil {
 		client.Wait(ctx)
 		a.IPFS = client.PeerCount() == 0
@@ -119,32 +119,11 @@ func (n *Node) answersInTime(ctx context.Context, p peer.ID) bool {
 	return err == nil || errors.Is(err, multistream.ErrNotSupported[string]{})
 }
 
-func (n *Node) callNeighbors(ctx context.Context) (blocked bool, silent []Neighbor) {
-	l := n.lan.Load()
-	since := time.Now()
-	if l == nil {
-		return n.LANBlocked(since), nil
-	}
-	l.Greet()
-	for range retry.Attempts(ctx, callAgain) {
-		if n.cfg.Role != RoleVisitor && !l.Blocked(since) && len(l.Silent(since)) == 0 {
-			break
-		}
-		l.CallSilent(since)
-	}
-	return l.Blocked(since), exportNeighbors(l.Silent(since))
-}
-
 // LANBlocked reports whether this peer should use the local network, and can't: its sockets could not be opened, its
 // main interface has no connection or only an fe80:: address,
 // or it hears no multicast there, not even its own. Call Greet after the time since, and allow a moment for
 // the echo. LANStatus has the details.
-func (n *Node) LANBlocked(since time.Time) bool {
-	if l := n.lan.Load(); l != nil {
-		return l.Blocked(since)
-	}
-	return n.lanErr.Load() != nil
-}
+func (n *Node) LANBlocked(since time.Time) bool { return n.lan.isBlocked(since) }
 
 // Disconnected is like RollCall, but sends nothing and does not wait. It leaves out the local network, and returns
 // bootstrap peers only if none of them is connected, or merely full. dialling is true if a first attempt is still running.

@@ -217,7 +217,7 @@ func (n *Node) EndSilent(ctx context.Context, to peer.AddrInfo) { n.checker.EndS
 func (n *Node) mustKeepIdleConn(p peer.ID) bool {
 	return n.dht.Knows(p) ||
 		n.bootstrapper.isBootstrapPeer(p) ||
-		n.lan.Load().Has(p) ||
+		n.lan.isNeighbor(p) ||
 		!n.meetings.knownSince(p).IsZero()
 }
 

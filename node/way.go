@@ -230,8 +230,8 @@ func (n *Node) AwaitBetter(ctx context.Context, s Stream) (err error) {
 		punch.Go(func() { n.punch.KeepTrying(insisting, p) })
 	}
 	for ctx.Err() == nil {
-		near := n.lan.Load().NextChange()
-		if via, ok := n.ContentVia(p); (ok && routeRank(via) < routeRank(than)) || (than != ViaLAN && n.findLANDialAddr(p) != nil) {
+		near := n.lan.network().NextChange()
+		if via, ok := n.ContentVia(p); (ok && routeRank(via) < routeRank(than)) || (than != ViaLAN && n.lan.findDialAddr(p) != nil) {
 			return nil
 		}
 		select {
