@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"iter"
 
+	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
 	ma "github.com/multiformats/go-multiaddr"
@@ -61,17 +62,11 @@ func ClosedNetworkOf(k NetworkKey) string {
 
 // AdmitOutsiders allows streams with peers that lack the NetworkKey, in both directions, for some protocols. These must
 // check what a peer may get; see IsOutsider. It has no effect in an open network. Call it before Run.
-func (n *Node) AdmitOutsiders(protos ...protocol.ID) {
-	if n.gate != nil {
-		n.gate.AdmitOutsiders(protos...)
-	}
-}
+func (n *Node) AdmitOutsiders(protos ...protocol.ID) { n.keys.admitOutsiders(protos...) }
 
 // IsOutsider reports whether this peer has a NetworkKey that the connected peer p has not proved. It may wait some seconds
 // for a peer that has just connected.
-func (n *Node) IsOutsider(p peer.ID) bool {
-	return n.gate != nil && p != n.ID() && !n.gate.IsMember(p)
-}
+func (n *Node) IsOutsider(p peer.ID) bool { return n.keys.isOutsider(p) }
 
 // WantFromOutsiders is like Want, but asks the devices on the local network that have no NetworkKey. The question does not say
 // who asks. In an open network it yields nothing.
@@ -85,15 +80,38 @@ func (n *Node) WantFromOutsiders(ctx context.Context, key mh.Multihash) iter.Seq
 // find them. Call it after Listening. Only one goroutine should read the channel.
 func (n *Node) OverheardOutsiders() <-chan peer.ID { return n.lan.network().Overheard() }
 
+// keyChecker decides whether another peer is in the same network as this one, and which protocols it may use if not. It owns
+// the gate of a closed network. Its methods are safe for concurrent use.
+type keyChecker struct {
+	host host.Host
+	gate *membership.Gate // nil in an open network
+}
+
+func (k *keyChecker) admitOutsiders(protos ...protocol.ID) {
+	if k.gate != nil {
+		k.gate.AdmitOutsiders(protos...)
+	}
+}
+
+func (k *keyChecker) isOutsider(p peer.ID) bool {
+	return k.gate != nil && p != k.host.ID() && !k.gate.IsMember(p)
+}
+
+// allowsCaller reports whether p may open a bulk connection for proto.
+func (k *keyChecker) allowsCaller(p peer.ID, proto protocol.ID) bool {
+	return k.gate == nil || k.gate.AllowsCaller(p, proto)
+}
+
 // compareKeys returns a KeyMismatch if the connected peer p is known to be in another network, and otherwise nil.
-func (n *Node) compareKeys(p peer.ID) error {
-	if n.gate == nil {
-		if n.Speaks(p, membership.Protocol) {
+func (k *keyChecker) compareKeys(p peer.ID) error {
+	if k.gate == nil {
+		if speaks(k.host, p, membership.Protocol) {
 			return KeyMissing
 		}
 		return nil
 	}
-	switch n.gate.Standing(p) {
+
+	switch k.gate.Standing(p) {
 	case membership.OtherKey:
 		return KeyDiffers
 	case membership.NoKey:
@@ -103,17 +121,19 @@ func (n *Node) compareKeys(p peer.ID) error {
 }
 
 // explainClosedRelay replaces the error of a dial if all relays among the addresses of p refuse this peer for its key.
-func (n *Node) explainClosedRelay(p peer.AddrInfo, err error) error {
+func (k *keyChecker) explainClosedRelay(p peer.AddrInfo, err error) error {
 	if err == nil || errors.Is(err, context.Canceled) {
 		return err
 	}
+
 	var mismatch error
 	for _, a := range ma.FilterAddrs(p.Addrs, netaddr.Relayed) {
-		mismatch = n.compareKeys(netaddr.RelayOf(a).ID)
+		mismatch = k.compareKeys(netaddr.RelayOf(a).ID)
 		if mismatch != KeyMissing && mismatch != KeyDiffers {
 			return err
 		}
 	}
+
 	if mismatch == nil {
 		return err
 	}
@@ -121,17 +141,22 @@ func (n *Node) explainClosedRelay(p peer.AddrInfo, err error) error {
 }
 
 // awaitKeyComparison is like compareKeys, but waits for the handshake of a new connection.
-func (n *Node) awaitKeyComparison(ctx context.Context, p peer.ID) error {
-	if n.gate != nil {
-		n.gate.AwaitStanding(ctx, p)
+func (k *keyChecker) awaitKeyComparison(ctx context.Context, p peer.ID) error {
+	if k.gate != nil {
+		k.gate.AwaitStanding(ctx, p)
 	}
-	return n.compareKeys(p)
+	return k.compareKeys(p)
 }
 
 // checkProtocolAllowed returns an error with a KeyMismatch if p is in another network, and proto is only for members.
-func (n *Node) checkProtocolAllowed(p peer.ID, proto protocol.ID) error {
-	err := n.compareKeys(p)
-	if err == nil || (n.gate != nil && n.gate.AdmitsOutsiders(proto)) || (n.gate == nil && n.Speaks(p, proto)) {
+func (k *keyChecker) checkProtocolAllowed(p peer.ID, proto protocol.ID) error {
+	err := k.compareKeys(p)
+	switch {
+	case err == nil:
+		return nil
+	case k.gate != nil && k.gate.AdmitsOutsiders(proto):
+		return nil
+	case k.gate == nil && speaks(k.host, p, proto): // a closed network lists only the protocols that it allows to outsiders
 		return nil
 	}
 	return Errorf("the device %s %w", p, err)

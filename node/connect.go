@@ -48,7 +48,7 @@ func (n *Node) connectPeer(ctx context.Context, p peer.AddrInfo, askDHT bool, di
 	defer n.recordExclusion(ctx, p.ID)
 	defer func() {
 		loss := judgeAttempt(err, nil)
-		err = n.losses.markLoss(p.ID, loss, n.meetings.explainDial(p.ID, n.explainClosedRelay(p, err)))
+		err = n.losses.markLoss(p.ID, loss, n.meetings.explainDial(p.ID, n.keys.explainClosedRelay(p, err)))
 	}()
 	if n.Connected(p.ID) {
 		return n.dialWithDHTFallback(ctx, p, askDHT, dial)
@@ -145,7 +145,7 @@ func (n *Node) Conns() []Conn {
 		stat := c.Stat()
 		agent, _ := n.host.Peerstore().Get(c.RemotePeer(), "AgentVersion")
 		name, _ := agent.(string)
-		mismatch, _ := errors.AsType[KeyMismatch](n.compareKeys(c.RemotePeer()))
+		mismatch, _ := errors.AsType[KeyMismatch](n.keys.compareKeys(c.RemotePeer()))
 		conns = append(conns, Conn{
 			Peer: c.RemotePeer(), Addr: c.RemoteMultiaddr(), Inbound: stat.Direction == network.DirInbound,
 			Via: netaddr.ViaConn(c), Streams: stat.NumStreams, Opened: stat.Opened, UserAgent: name,

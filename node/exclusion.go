@@ -33,7 +33,7 @@ const exclusionAge = 15 * time.Second
 
 // recordExclusion remembers if p, which was just dialled, hides its shares from this peer.
 func (n *Node) recordExclusion(ctx context.Context, p peer.ID) {
-	n.awaitKeyComparison(ctx, p)
+	n.keys.awaitKeyComparison(ctx, p)
 	h, identifies := n.host.(interface{ IDService() identify.IDService })
 	conns := n.host.Network().ConnsToPeer(p)
 	if identifies && len(conns) > 0 {
@@ -52,7 +52,7 @@ func (n *Node) checkListedPeers() (unlisted []dialled) {
 	defer e.mu.Unlock()
 	for _, d := range e.unlisted {
 		isListed := lifecycle.IsClosed(d.listed)
-		err := n.compareKeys(d.peer)
+		err := n.keys.compareKeys(d.peer)
 		switch {
 		case err == KeyUnwanted || n.bootstrapper.isBootstrapPeer(d.peer):
 		case err != nil && !d.at.Before(e.at):

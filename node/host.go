@@ -31,8 +31,8 @@ import (
 const dialTimeout = 5 * time.Second
 
 // newHost creates the libp2p host without listeners, because the handlers must be set before other peers can
-// connect.
-func (n *Node) newHost(sockets *mainline.Sockets) (host.Host, error) {
+// connect. gate is nil in an open network.
+func (n *Node) newHost(gate *membership.Gate, sockets *mainline.Sockets) (host.Host, error) {
 	if n.cfg.Host != nil && n.InClosedNetwork() {
 		return n.cfg.Host, errors.New("node: Config.NetworkKey can't guard the streams of Config.Host")
 	}
@@ -46,9 +46,8 @@ func (n *Node) newHost(sockets *mainline.Sockets) (host.Host, error) {
 	if n.limits.plan > 0 {
 		resources = n.limits.plan.DivideAmongNetworks(resources, &n.refusals)
 	}
-	if n.InClosedNetwork() {
-		n.gate = membership.New(n.cfg.NetworkKey, n.streams)
-		resources = n.gate.GuardStreams(resources)
+	if gate != nil {
+		resources = gate.GuardStreams(resources)
 	}
 	conns, err := connmgr.NewConnManager(n.limits.connsLow, n.limits.connsHigh, connmgr.WithGracePeriod(n.limits.connsGrace))
 	if err != nil {
@@ -85,8 +84,8 @@ func (n *Node) newHost(sockets *mainline.Sockets) (host.Host, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start libp2p host: %w", err)
 	}
-	if n.gate != nil {
-		err = n.gate.Attach(h)
+	if gate != nil {
+		err = gate.Attach(h)
 	}
 	return h, err
 }

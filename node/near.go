@@ -66,7 +66,7 @@ func (n *Node) HandleBulk(proto protocol.ID, streams, bulk HandlerConfig, fn fun
 		return fn(ctx, StreamOf(s))
 	})
 	n.bulk.Handle(proto, serving.HandlerConfig(bulk), func(ctx context.Context, c *transports.BulkConn) error {
-		if n.gate != nil && !n.gate.AllowsCaller(c.Peer(), proto) {
+		if !n.keys.allowsCaller(c.Peer(), proto) {
 			return errOnlyForMembers
 		}
 		return fn(ctx, watchedBulk{c, n.losses})

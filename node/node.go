@@ -194,7 +194,7 @@ type Node struct {
 	ipfs  atomic.Pointer[ipfs.Client] // nil while this peer does not use the public IPFS DHT
 	lan   *neighborhood
 
-	gate     *membership.Gate // nil in an open network
+	keys     *keyChecker
 	excluded exclusions
 	meetings *meetings
 
@@ -283,9 +283,13 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		return nil, err
 	}
 
+	var gate *membership.Gate
+	if n.InClosedNetwork() {
+		gate = membership.New(cfg.NetworkKey, n.streams)
+	}
 	n.transports = transports.New(n.key, cfg.Proxy)
 	sockets := new(mainline.Sockets)
-	n.host, err = n.newHost(sockets)
+	n.host, err = n.newHost(gate, sockets)
 	if err != nil {
 		return nil, err
 	}
@@ -295,6 +299,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		return nil, err
 	}
 
+	n.keys = &keyChecker{host: n.host, gate: gate}
 	n.lan = newNeighborhood(n.host.Network(), neighbors.Config{
 		Port:       cfg.LANPort,
 		Key:        n.key,
@@ -318,7 +323,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		Proxy:       cfg.Proxy,
 		DialPlain:   n.cfg.dialPlain,
 		IDChanged:   cfg.BootstrapChanged,
-		CompareKeys: n.awaitKeyComparison,
+		CompareKeys: n.keys.awaitKeyComparison,
 		Entered:     n.signalJoined,
 		KeepSlot:    n.keepSlot,
 		Changed:     n.NextChange,

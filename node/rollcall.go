@@ -74,7 +74,9 @@ func (n *Node) absentByConfig() Absent {
 	return Absent{IPFS: off, NoDHT: off}
 }
 
-func (n *Node) canUseBootstrapPeer(p peer.ID) bool { return n.Connected(p) && n.compareKeys(p) == nil }
+func (n *Node) canUseBootstrapPeer(p peer.ID) bool {
+	return n.Connected(p) && n.keys.compareKeys(p) == nil
+}
 
 // callBootstrapPeers returns the bootstrap peers that are not connected, are in another network, or whose connection is dead.
 func (n *Node) callBootstrapPeers(ctx context.Context) []peer.AddrInfo {
@@ -204,7 +206,7 @@ func (n *Node) setAbsentBootstrapPeers(a *Absent, peers []peer.AddrInfo) {
 	} else if errors.Is(failure, ErrNotPeer) {
 		a.Cause = ErrNotPeer
 	} else if n.Connected(peers[0].ID) {
-		a.Cause = n.compareKeys(peers[0].ID)
+		a.Cause = n.keys.compareKeys(peers[0].ID)
 	}
 	for _, set := range n.cfg.Bootstrap {
 		for i, p := range peers {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/peerstore"
@@ -63,7 +64,7 @@ func (n *Node) Open(ctx context.Context, p peer.ID, proto protocol.ID, o OpenOpt
 	}
 	defer end(&err)
 
-	if err := n.checkProtocolAllowed(p, proto); err != nil {
+	if err := n.keys.checkProtocolAllowed(p, proto); err != nil {
 		return nil, err
 	}
 
@@ -235,9 +236,12 @@ type (
 )
 
 // Speaks reports whether p, which is connected, supports a protocol.
-func (n *Node) Speaks(p peer.ID, proto protocol.ID) bool {
+func (n *Node) Speaks(p peer.ID, proto protocol.ID) bool { return speaks(n.host, p, proto) }
+
+// speaks is Node.Speaks for a host.
+func speaks(h host.Host, p peer.ID, proto protocol.ID) bool {
 	if p == "" || proto == "" { // libp2p panics if one of them is empty
 		return false
 	}
-	return netaddr.Supports(n.host, p, proto)
+	return netaddr.Supports(h, p, proto)
 }

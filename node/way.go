@@ -132,7 +132,7 @@ func (n *Node) OpenAtOnce(ctx context.Context, p peer.AddrInfo, proto protocol.I
 	if n.Connected(p.ID) {
 		return n.Open(ctx, p.ID, proto, OpenOptions{})
 	}
-	if err := n.checkProtocolAllowed(p.ID, proto); err != nil {
+	if err := n.keys.checkProtocolAllowed(p.ID, proto); err != nil {
 		return nil, err
 	}
 	s, err := n.OpenContent(ctx, p.ID, proto, OpenOptions{Relay: true})
