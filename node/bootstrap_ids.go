@@ -66,10 +66,12 @@ func RememberBootstrapPeer(dir string, p peer.AddrInfo) (was peer.ID, err error)
 }
 
 // BootstrapChanges returns the bootstrap peers that have answered with an unexpected ID.
-func (n *Node) BootstrapChanges() []BootstrapChange {
-	n.bootstrapper.mu.Lock()
-	defer n.bootstrapper.mu.Unlock()
-	return slices.Clone(n.bootstrapper.changes)
+func (n *Node) BootstrapChanges() []BootstrapChange { return n.bootstrapper.listChanges() }
+
+func (b *bootstrapper) listChanges() []BootstrapChange {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.Clone(b.changes)
 }
 
 // checkID reports a change if p, which has answered at its first address, is not the expected peer.
@@ -114,5 +116,6 @@ func TryBootstrapPeers(ctx context.Context, cfg Config) (usable []peer.AddrInfo,
 	defer n.Close()
 	running.Go(func() { n.Run(ctx) }) // without listeners, it ends only with ctx or Close
 	absent = n.CallBootstrapPeers(ctx)
-	return slices.DeleteFunc(slices.Clone(n.bootstrapper.knownPeers()), func(p peer.AddrInfo) bool { return !n.canUseBootstrapPeer(p.ID) }), absent, nil
+	isUnusable := func(p peer.AddrInfo) bool { return !n.rollCall.canUseBootstrapPeer(p.ID) }
+	return slices.DeleteFunc(slices.Clone(n.bootstrapper.knownPeers()), isUnusable), absent, nil
 }

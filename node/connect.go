@@ -45,7 +45,7 @@ func (n *Node) connectPeer(ctx context.Context, p peer.AddrInfo, askDHT bool, di
 		return Errorf("connect to %s: it is this device itself", p.ID)
 	}
 	p.Addrs = slices.Concat(p.Addrs, n.lan.network().Addrs(p.ID), n.lan.network().OutsiderAddrs(p.ID))
-	defer n.recordExclusion(ctx, p.ID)
+	defer n.rollCall.recordExclusion(ctx, p.ID)
 	defer func() {
 		loss := judgeAttempt(err, nil)
 		err = n.losses.markLoss(p.ID, loss, n.meetings.explainDial(p.ID, n.keys.explainClosedRelay(p, err)))

@@ -32,29 +32,32 @@ type dialled struct {
 const exclusionAge = 15 * time.Second
 
 // recordExclusion remembers if p, which was just dialled, hides its shares from this peer.
-func (n *Node) recordExclusion(ctx context.Context, p peer.ID) {
-	n.keys.awaitKeyComparison(ctx, p)
-	h, identifies := n.host.(interface{ IDService() identify.IDService })
-	conns := n.host.Network().ConnsToPeer(p)
+func (r *rollCaller) recordExclusion(ctx context.Context, p peer.ID) {
+	r.keys.awaitKeyComparison(ctx, p)
+
+	h, identifies := r.host.(interface{ IDService() identify.IDService })
+	conns := r.host.Network().ConnsToPeer(p)
 	if identifies && len(conns) > 0 {
 		d := dialled{p, time.Now(), h.IDService().IdentifyWait(conns[0])}
-		n.excluded.mu.Lock()
-		n.excluded.unlisted = append(n.excluded.unlisted, d)
-		n.excluded.mu.Unlock()
+		r.excluded.mu.Lock()
+		r.excluded.unlisted = append(r.excluded.unlisted, d)
+		r.excluded.mu.Unlock()
 	}
-	n.checkListedPeers()
+
+	r.checkListedPeers()
 }
 
 // checkListedPeers compares the keys of the dialled peers whose protocols are known, and returns the others.
-func (n *Node) checkListedPeers() (unlisted []dialled) {
-	e := &n.excluded
+func (r *rollCaller) checkListedPeers() (unlisted []dialled) {
+	e := &r.excluded
 	e.mu.Lock()
 	defer e.mu.Unlock()
+
 	for _, d := range e.unlisted {
 		isListed := lifecycle.IsClosed(d.listed)
-		err := n.keys.compareKeys(d.peer)
+		err := r.keys.compareKeys(d.peer)
 		switch {
-		case err == KeyUnwanted || n.bootstrapper.isBootstrapPeer(d.peer):
+		case err == KeyUnwanted || r.bootstrapper.isBootstrapPeer(d.peer):
 		case err != nil && !d.at.Before(e.at):
 			e.last = Errorf("the device %s %w", d.peer, err)
 			e.at = d.at
@@ -62,6 +65,7 @@ func (n *Node) checkListedPeers() (unlisted []dialled) {
 			unlisted = append(unlisted, d)
 		}
 	}
+
 	e.unlisted = slices.Clone(unlisted)
 	return unlisted
 }
@@ -72,14 +76,19 @@ func (n *Node) AwaitExclusion(ctx context.Context) error {
 	if err := n.life.Err(); err != nil {
 		return err
 	}
-	for _, d := range n.checkListedPeers() {
+	return n.rollCall.awaitExclusion(ctx)
+}
+
+func (r *rollCaller) awaitExclusion(ctx context.Context) error {
+	for _, d := range r.checkListedPeers() {
 		chans.Await(ctx, d.listed) // when ctx ends, the peer counts as one of an open network
 	}
-	n.checkListedPeers()
-	n.excluded.mu.Lock()
-	defer n.excluded.mu.Unlock()
-	if time.Since(n.excluded.at) < exclusionAge {
-		return n.excluded.last
+	r.checkListedPeers()
+
+	r.excluded.mu.Lock()
+	defer r.excluded.mu.Unlock()
+	if time.Since(r.excluded.at) < exclusionAge {
+		return r.excluded.last
 	}
 	return nil
 }

@@ -46,7 +46,7 @@ func (n *Node) meetAtRelays(ctx context.Context, p peer.ID) {
 	var circuits []ma.Multiaddr
 	for _, relay := range n.bootstrapper.knownPeers() {
 		addr := n.AddrOf(relay.ID)
-		if addr == nil || !n.canUseBootstrapPeer(relay.ID) || len(circuits) == visitorRelaysMax {
+		if addr == nil || !n.rollCall.canUseBootstrapPeer(relay.ID) || len(circuits) == visitorRelaysMax {
 			continue
 		}
 		if mustReserve {

@@ -195,7 +195,7 @@ type Node struct {
 	lan   *neighborhood
 
 	keys     *keyChecker
-	excluded exclusions
+	rollCall *rollCaller
 	meetings *meetings
 
 	visitorSlots visitorSlots
@@ -329,6 +329,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		Changed:     n.NextChange,
 		Log:         n.log,
 	})
+	n.rollCall = &rollCaller{host: n.host, keys: n.keys, bootstrapper: n.bootstrapper}
 
 	n.meetings = &meetings{meetingsConfig: meetingsConfig{
 		Host:       n.host,

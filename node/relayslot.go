@@ -149,7 +149,7 @@ func (n *Node) HasNearBootstrapPeer() bool {
 		return slices.ContainsFunc(n.Addrs(), func(a ma.Multiaddr) bool { return netaddr.IsPrivate(a) && !manet.IsIPLoopback(a) })
 	}
 	return slices.ContainsFunc(n.bootstrapper.knownPeers(), func(p peer.AddrInfo) bool {
-		return n.isConnectedPrivately(p.ID) && n.canUseBootstrapPeer(p.ID) && len(n.listRelayAddrs(p.ID)) > 0
+		return n.isConnectedPrivately(p.ID) && n.rollCall.canUseBootstrapPeer(p.ID) && len(n.listRelayAddrs(p.ID)) > 0
 	})
 }
 

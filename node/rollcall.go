@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/p2p/protocol/ping"
@@ -48,9 +49,9 @@ var callAgain = retry.Plan{Min: 20 * time.Millisecond, Max: 500 * time.Milliseco
 func (n *Node) RollCall(ctx context.Context) (a Absent) {
 	ctx, cancel := n.life.Within(ctx)
 	defer cancel()
-	a = n.absentByConfig()
+	a = n.cfg.listOverridden()
 	var g sync.WaitGroup
-	g.Go(func() { n.setAbsentBootstrapPeers(&a, n.callBootstrapPeers(ctx)) })
+	g.Go(func() { n.rollCall.callBootstrapPeers(ctx, &a) })
 	g.Go(func() { a.LAN, a.Neighbors = n.lan.callNeighbors(ctx) })
 	if client := n.ipfs.Load(); client != nil {
 		client.Wait(ctx)
@@ -65,33 +66,84 @@ func (n *Node) RollCall(ctx context.Context) (a Absent) {
 func (n *Node) CallBootstrapPeers(ctx context.Context) (a Absent) {
 	ctx, cancel := n.life.Within(ctx)
 	defer cancel()
-	n.setAbsentBootstrapPeers(&a, n.callBootstrapPeers(ctx))
+	n.rollCall.callBootstrapPeers(ctx, &a)
 	return a
 }
 
-func (n *Node) absentByConfig() Absent {
-	off := n.cfg.IPFS && n.cfg.NoDHT && !n.cfg.Offline
+// LANBlocked reports whether this peer should use the local network, and can't: its sockets could not be opened, its
+// main interface has no connection or only an fe80:: address,
+// or it hears no multicast there, not even its own. Call Greet after the time since, and allow a moment for
+// the echo. LANStatus has the details.
+func (n *Node) LANBlocked(since time.Time) bool { return n.lan.isBlocked(since) }
+
+// Disconnected is like RollCall, but sends nothing and does not wait. It leaves out the local network, and returns
+// bootstrap peers only if none of them is connected, or merely full. dialling is true if a first attempt is still running.
+func (n *Node) Disconnected() (a Absent, dialling bool) {
+	if n.dht == nil {
+		return n.cfg.listOverridden(), false
+	}
+
+	a, dialling = n.rollCall.findDisconnected()
+	if client := n.ipfs.Load(); client != nil && client.PeerCount() == 0 {
+		dialling = dialling || !lifecycle.IsClosed(client.Tried())
+		a.IPFS = true
+	}
+	return a, dialling
+}
+
+// listOverridden returns the networks that c asks for, and that another of its settings disables.
+func (c *Config) listOverridden() Absent {
+	off := c.IPFS && c.NoDHT && !c.Offline
 	return Absent{IPFS: off, NoDHT: off}
 }
 
-func (n *Node) canUseBootstrapPeer(p peer.ID) bool {
-	return n.Connected(p) && n.keys.compareKeys(p) == nil
+// rollCaller finds out which bootstrap peers can't be asked, and why. It owns the record of the dialled peers that hide
+// their shares from this one. Its methods are safe for concurrent use.
+type rollCaller struct {
+	host         host.Host
+	keys         *keyChecker
+	bootstrapper *bootstrapper
+	excluded     exclusions
 }
 
-// callBootstrapPeers returns the bootstrap peers that are not connected, are in another network, or whose connection is dead.
-func (n *Node) callBootstrapPeers(ctx context.Context) []peer.AddrInfo {
-	if n.dht == nil {
+func (r *rollCaller) canUseBootstrapPeer(p peer.ID) bool {
+	return isConnected(r.host, p) && r.keys.compareKeys(p) == nil
+}
+
+// callBootstrapPeers sets the fields of a that describe the bootstrap peers.
+func (r *rollCaller) callBootstrapPeers(ctx context.Context, a *Absent) {
+	r.setAbsentBootstrapPeers(a, r.findAbsentBootstrapPeers(ctx))
+}
+
+// findDisconnected is Node.Disconnected for the bootstrap peers.
+func (r *rollCaller) findDisconnected() (a Absent, dialling bool) {
+	peers := r.bootstrapper.otherPeers()
+	isUsable := func(p peer.AddrInfo) bool { return r.canUseBootstrapPeer(p.ID) }
+	if slices.ContainsFunc(peers, isUsable) || len(r.bootstrapper.resting.list()) > 0 {
+		return Absent{}, false
+	}
+
+	r.setAbsentBootstrapPeers(&a, peers)
+	return a, len(peers) > 0 && !lifecycle.IsClosed(r.bootstrapper.tried)
+}
+
+// findAbsentBootstrapPeers returns the bootstrap peers that are not connected, are in another network, or whose connection is dead.
+func (r *rollCaller) findAbsentBootstrapPeers(ctx context.Context) []peer.AddrInfo {
+	if r.bootstrapper.dht == nil {
 		return nil
 	}
-	n.bootstrapper.endRests(ctx)
-	chans.Await(ctx, n.bootstrapper.tried) // a dial that is still running when ctx ends counts as failed
-	peers := n.bootstrapper.otherPeers()
+
+	r.bootstrapper.endRests(ctx)
+	chans.Await(ctx, r.bootstrapper.tried) // a dial that is still running when ctx ends counts as failed
+
+	peers := r.bootstrapper.otherPeers()
 	present := make([]bool, len(peers))
 	var g sync.WaitGroup
 	for i, p := range peers {
-		g.Go(func() { present[i] = n.canUseBootstrapPeer(p.ID) && n.answersInTime(ctx, p.ID) })
+		g.Go(func() { present[i] = r.canUseBootstrapPeer(p.ID) && r.answersInTime(ctx, p.ID) })
 	}
 	g.Wait()
+
 	var absent []peer.AddrInfo
 	for i, p := range peers {
 		if !present[i] {
@@ -105,45 +157,49 @@ func (n *Node) callBootstrapPeers(ctx context.Context) []peer.AddrInfo {
 const pingMin = 500 * time.Millisecond
 
 // answersInTime reports whether the connected peer p answers a ping before ctx ends. A refusal is an answer.
-func (n *Node) answersInTime(ctx context.Context, p peer.ID) bool {
+func (r *rollCaller) answersInTime(ctx context.Context, p peer.ID) bool {
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) { // the wait for another bootstrap peer has used up the time
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), pingMin)
 		defer cancel()
 	}
-	s, err := n.host.Network().NewStream(network.WithNoDial(ctx, "roll call"), p)
+
+	s, err := r.host.Network().NewStream(network.WithNoDial(ctx, "roll call"), p)
 	if err != nil {
 		return false
 	}
 	defer s.Reset()
 	defer context.AfterFunc(ctx, func() { s.Reset() })()
+
 	err = multistream.SelectProtoOrFail(ping.ID, s)
 	return err == nil || errors.Is(err, multistream.ErrNotSupported[string]{})
 }
 
-// LANBlocked reports whether this peer should use the local network, and can't: its sockets could not be opened, its
-// main interface has no connection or only an fe80:: address,
-// or it hears no multicast there, not even its own. Call Greet after the time since, and allow a moment for
-// the echo. LANStatus has the details.
-func (n *Node) LANBlocked(since time.Time) bool { return n.lan.isBlocked(since) }
+// setAbsentBootstrapPeers stores peers in a, with the reason why the first one is absent. It removes the IDs that the
+// configuration does not have, so that the user recognizes the peers.
+func (r *rollCaller) setAbsentBootstrapPeers(a *Absent, peers []peer.AddrInfo) {
+	if len(peers) == 0 {
+		return
+	}
 
-// Disconnected is like RollCall, but sends nothing and does not wait. It leaves out the local network, and returns
-// bootstrap peers only if none of them is connected, or merely full. dialling is true if a first attempt is still running.
-func (n *Node) Disconnected() (a Absent, dialling bool) {
-	if n.dht == nil {
-		return n.absentByConfig(), false
+	failure := r.bootstrapper.lastFailure(peers[0])
+	a.NotInDNS = errors.As(failure, new(lookupError))
+	if proxy, ok := errors.AsType[*ProxyError](failure); ok {
+		a.Cause = proxy
+	} else if errors.Is(failure, ErrNotPeer) {
+		a.Cause = ErrNotPeer
+	} else if isConnected(r.host, peers[0].ID) {
+		a.Cause = r.keys.compareKeys(peers[0].ID)
 	}
-	peers := n.bootstrapper.otherPeers()
-	isUsable := func(p peer.AddrInfo) bool { return n.canUseBootstrapPeer(p.ID) }
-	if !slices.ContainsFunc(peers, isUsable) && len(n.bootstrapper.resting.list()) == 0 {
-		n.setAbsentBootstrapPeers(&a, peers)
-		dialling = len(peers) > 0 && !lifecycle.IsClosed(n.bootstrapper.tried)
+
+	for _, set := range r.bootstrapper.Peers {
+		for i, p := range peers {
+			if set.ID == "" && haveSameFirstAddr(set, p) {
+				peers[i] = set
+			}
+		}
 	}
-	if client := n.ipfs.Load(); client != nil && client.PeerCount() == 0 {
-		dialling = dialling || !lifecycle.IsClosed(client.Tried())
-		a.IPFS = true
-	}
-	return a, dialling
+	a.Bootstrap = peers
 }
 
 // otherPeers returns the bootstrap peers except this peer itself, including those whose IDs are not known yet.
@@ -191,29 +247,4 @@ func (b *bootstrapper) lastFailure(p peer.AddrInfo) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.failures[p.Addrs[0].String()]
-}
-
-// setAbsentBootstrapPeers stores peers in a, with the reason why the first one is absent. It removes the IDs that the
-// configuration does not have, so that the user recognizes the peers.
-func (n *Node) setAbsentBootstrapPeers(a *Absent, peers []peer.AddrInfo) {
-	if len(peers) == 0 {
-		return
-	}
-	failure := n.bootstrapper.lastFailure(peers[0])
-	a.NotInDNS = errors.As(failure, new(lookupError))
-	if proxy, ok := errors.AsType[*ProxyError](failure); ok {
-		a.Cause = proxy
-	} else if errors.Is(failure, ErrNotPeer) {
-		a.Cause = ErrNotPeer
-	} else if n.Connected(peers[0].ID) {
-		a.Cause = n.keys.compareKeys(peers[0].ID)
-	}
-	for _, set := range n.cfg.Bootstrap {
-		for i, p := range peers {
-			if set.ID == "" && haveSameFirstAddr(set, p) {
-				peers[i] = set
-			}
-		}
-	}
-	a.Bootstrap = peers
 }
