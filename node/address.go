@@ -84,7 +84,7 @@ const reachWait = 3 * time.Second
 // three seconds after the listeners have opened. It returns early if neither port forwarding nor a relay can
 // make this peer reachable.
 func (n *Node) AwaitReach(ctx context.Context) {
-	if !lifecycle.IsClosed(n.listening) {
+	if !lifecycle.IsClosed(n.listeners.ready) {
 		return
 	}
 	if n.cfg.Role != RolePeer || n.cfg.Offline || n.cfg.Host != nil || netaddr.OnlyLoopback(n.cfg.Listen) {
@@ -97,7 +97,7 @@ func (n *Node) AwaitReach(ctx context.Context) {
 	defer news.Close()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	patience.AfterFunc(time.Until(n.listenedAt.Add(reachWait)), cancel)
+	patience.AfterFunc(time.Until(n.listeners.readyAt.Add(reachWait)), cancel)
 	mapped, entered := n.ports.settled, n.bootstrapper.tried // each variable is set to nil when its channel was closed, so that select ignores it
 	if !n.AsksRouter() {
 		mapped = nil

@@ -59,7 +59,7 @@ func (n *Node) findRelayCandidates(ctx context.Context, count int) <-chan peer.A
 	offer := make(chan peer.AddrInfo, count)
 	go func() { // ends with ctx, which AutoRelay cancels
 		defer close(offer)
-		if chans.Await(ctx, n.listening) == nil && n.relaySearches.awaitNextSearch(ctx, n) {
+		if chans.Await(ctx, n.listeners.ready) == nil && n.relaySearches.awaitNextSearch(ctx, n) {
 			n.ipfs.Load().OfferRelays(ctx, offer, count)
 		}
 	}()

@@ -1,9 +1,11 @@
 package node
 
 import (
+	"log/slog"
 	"strings"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
+	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
@@ -33,12 +35,12 @@ func (c *Config) acceptsBrowsers() bool {
 
 // webRTCConstructor returns the argument of libp2p.Transport that creates the transport for web pages. It is not a
 // method, for the reason given at transports.Set.
-func webRTCConstructor(n *Node) any {
+func webRTCConstructor(l *listeners, own crypto.PrivKey, role Role) any {
 	return func(key crypto.PrivKey, rm network.ResourceManager, sockets *quicreuse.ConnManager) (*webrtc.Transport, error) {
 		t, err := webrtc.New(key, rm, sockets)
-		if err == nil && key.Equals(n.key) { // otherwise this is AutoNAT's second host, which does not listen
-			t.AnswersSTUN = n.cfg.Role == RoleHelper
-			n.webrtc = t
+		if err == nil && key.Equals(own) { // otherwise this is AutoNAT's second host, which does not listen
+			t.AnswersSTUN = role == RoleHelper
+			l.webrtc = t
 		}
 		return t, err
 	}
@@ -46,28 +48,31 @@ func webRTCConstructor(n *Node) any {
 
 // listenForBrowsers accepts web pages on the UDP ports of the QUIC listeners. A failure is not reported to
 // the caller, because this peer also works without web pages.
-func (n *Node) listenForBrowsers() {
-	if n.webrtc == nil {
+func (l *listeners) listenForBrowsers(h host.Host, role Role, log *slog.Logger) {
+	if l.webrtc == nil {
 		return
 	}
-	for _, a := range n.host.Network().ListenAddresses() {
+
+	for _, a := range h.Network().ListenAddresses() {
 		if !webrtc.IsQUIC(a) {
 			continue
 		}
-		if err := n.host.Network().Listen(webrtc.ListenAddr(a)); err != nil {
-			n.log.Warn("web pages can't connect", "addr", a, "err", err)
+		if err := h.Network().Listen(webrtc.ListenAddr(a)); err != nil {
+			log.Warn("web pages can't connect", "addr", a, "err", err)
 		}
 	}
-	if n.cfg.Role == RoleHelper {
-		n.host.SetStreamHandler(protocol.ID(certhashPrefix+n.webrtc.Certhash().String()), func(s network.Stream) { s.Reset() })
+
+	if role == RoleHelper {
+		h.SetStreamHandler(protocol.ID(certhashPrefix+l.webrtc.Certhash().String()), func(s network.Stream) { s.Reset() })
 	}
 }
 
-// relayCerthash returns the certhash of a relay, or nil if the relay does not accept web pages.
-func (n *Node) relayCerthash(relay peer.ID) ma.Multiaddr {
-	known, _ := n.host.Peerstore().GetProtocols(relay) // fails only if the peerstore is closed
+// findRelayCerthash returns the certhash of a relay, or nil if the relay does not accept web pages.
+func findRelayCerthash(h host.Host, relay peer.ID) ma.Multiaddr {
+	known, _ := h.Peerstore().GetProtocols(relay) // fails only if the peerstore is closed
 	for _, p := range known {
-		if hash, err := ma.NewMultiaddr(strings.TrimPrefix(string(p), certhashPrefix)); err == nil && len(hash) == 1 && netaddr.Has(hash, ma.P_CERTHASH) {
+		hash, err := ma.NewMultiaddr(strings.TrimPrefix(string(p), certhashPrefix))
+		if err == nil && len(hash) == 1 && netaddr.Has(hash, ma.P_CERTHASH) {
 			return hash
 		}
 	}
@@ -78,13 +83,14 @@ func (n *Node) relayCerthash(relay peer.ID) ma.Multiaddr {
 // first, for a link that opens in a browser. The result has one element, or none if web pages can't reach this
 // peer. Shortly after the start, the best addresses may still be missing; see AwaitReach.
 func (n *Node) BrowserAddrs() []peer.AddrInfo {
-	if n.webrtc == nil {
+	if n.listeners.webrtc == nil {
 		return nil
 	}
 	known := n.reachableAddrs()
-	addrs := webrtc.AddrsFor(known, n.webrtc.Certhash())
+	addrs := webrtc.AddrsFor(known, n.listeners.webrtc.Certhash())
 	for relay := range groupByRelay(known) {
-		if hash := n.relayCerthash(relay); hash != nil && !n.InClosedNetwork() { // a page is an outsider, which the relay refuses
+		hash := findRelayCerthash(n.host, relay)
+		if hash != nil && !n.InClosedNetwork() { // a page is an outsider, which the relay refuses
 			for _, a := range webrtc.AddrsFor(n.host.Peerstore().Addrs(relay), hash) {
 				addrs = append(addrs, ma.Join(a, netaddr.CircuitVia(relay)))
 			}

@@ -159,7 +159,7 @@ func TestNoBrowsersClosesThePortForWebPages(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 	defer cancel()
-	at := webrtc.AddrsFor(off.Addrs(), on.webrtc.Certhash())
+	at := webrtc.AddrsFor(off.Addrs(), on.listeners.webrtc.Certhash())
 	err := page(t).Connect(ctx, peer.AddrInfo{ID: off.ID(), Addrs: at})
 	if err == nil {
 		t.Error("a web page has connected to a peer that accepts none")

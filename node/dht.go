@@ -44,7 +44,7 @@ func (n *Node) createDHTs(ctx context.Context) (err error) {
 	// Return no bootstrap peers before the listeners are open. A dial before that would not use the listening
 	// port, and other peers would learn a wrong address of this peer.
 	entries := func() []peer.AddrInfo {
-		if !lifecycle.IsClosed(n.listening) {
+		if !lifecycle.IsClosed(n.listeners.ready) {
 			return nil
 		}
 		return n.bootstrapper.knownPeers()

@@ -77,7 +77,7 @@ func (n *Node) newHost(gate *membership.Gate, sockets *mainline.Sockets) (host.H
 	}
 	opts = append(opts, n.transportOptions(sockets)...)
 	if n.cfg.acceptsBrowsers() {
-		opts = append(opts, libp2p.Transport(webRTCConstructor(n)))
+		opts = append(opts, libp2p.Transport(webRTCConstructor(n.listeners, n.key, n.cfg.Role)))
 	}
 	opts = append(opts, n.reachabilityOptions()...)
 	h, err := libp2p.New(opts...)

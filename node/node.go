@@ -58,7 +58,6 @@ import (
 	"github.com/p2pshare/p2pshare/node/internal/streams/membership"
 	"github.com/p2pshare/p2pshare/node/internal/streams/serving"
 	"github.com/p2pshare/p2pshare/node/internal/streams/transports"
-	"github.com/p2pshare/p2pshare/node/internal/streams/webrtc"
 	"github.com/p2pshare/p2pshare/node/kit/chans"
 	"github.com/p2pshare/p2pshare/node/kit/lifecycle"
 	"github.com/prometheus/client_golang/prometheus"
@@ -204,8 +203,7 @@ type Node struct {
 	joinedIPFS chan struct{}        // closed when ipfs is set
 	autoRelay  *autorelay.AutoRelay // nil while this peer looks for no relays; set by New, or under joining
 
-	listening    chan struct{} // closed when the listeners are open
-	listenedAt   time.Time     // when the listeners were opened; read it only after n.listening is closed
+	listeners    *listeners
 	changed      chan struct{} // capacity 1, so that signals for Changed are merged
 	change       Bell          // wakes the callers of NextChange
 	join         Bell          // wakes the callers of NextJoin
@@ -225,15 +223,11 @@ type Node struct {
 	ports      portForwarder
 	bulk       *transports.Bulk
 	transports *transports.Set
-	webrtc     *webrtc.Transport // nil: web pages can't connect
-	relay      *relay.Relay      // nil: this peer is not a relay
+	relay      *relay.Relay // nil: this peer is not a relay
 	slots      relaySlots
 
 	relaySearches relaySearches
 	life          Lifetime
-	opening       sync.Once
-	openErr       error
-	opened        sync.Once // makes sure that n.listening is closed only once
 }
 
 // New opens the data directory and creates the libp2p host. It opens no listener and dials no peer, because
@@ -245,7 +239,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 	n := &Node{
 		cfg:       cfg,
 		log:       cmp.Or(cfg.Log, slog.New(slog.DiscardHandler)),
-		listening: make(chan struct{}),
+		listeners: newListeners(),
 		changed:   make(chan struct{}, 1),
 
 		joinedIPFS: make(chan struct{}),
@@ -336,7 +330,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		Key:        n.key,
 		Sockets:    sockets,
 		Life:       &n.life,
-		Listening:  n.listening,
+		Listening:  n.listeners.ready,
 		Addrs:      n.cardAddrs,
 		Dial:       n.Dial,
 		EndDead:    n.checker.EndDead,
@@ -344,7 +338,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		Log:        n.log,
 	}}
 
-	n.punch = punch.New(n.host, n.transports, n.webrtc, n.streams, n.bulk.MovesContent, n.log)
+	n.punch = punch.New(n.host, n.transports, n.listeners.webrtc, n.streams, n.bulk.MovesContent, n.log)
 	if cfg.Host == nil {
 		if err := n.addCircuitTransport(); err != nil {
 			return nil, err
@@ -404,14 +398,15 @@ func (n *Node) Listen() error {
 	if err := n.life.Err(); err != nil {
 		return err
 	}
+	if n.cfg.Offline || n.cfg.Host != nil {
+		return nil
+	}
 
-	n.opening.Do(func() {
-		if !n.cfg.Offline && n.cfg.Host == nil {
-			n.openErr = errors.Join(n.listenOnMachine(), n.setInitialReachability())
-			n.listenForBrowsers()
-		}
+	return n.listeners.openOnce(func() error {
+		err := errors.Join(n.listenOnMachine(), n.setInitialReachability())
+		n.listeners.listenForBrowsers(n.host, n.cfg.Role, n.log)
+		return err
 	})
-	return n.openErr
 }
 
 // Run opens the listeners, enters the network, and stays in it until ctx ends or Close is called. It then
@@ -423,7 +418,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		return err
 	}
 	defer end(&err)
-	defer n.opened.Do(func() { close(n.listening) })
+	defer n.listeners.endWait()
 
 	if err := n.Listen(); err != nil {
 		return err
@@ -442,8 +437,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	if n.cfg.usesLAN() {
 		n.lan.open()
 	}
-	n.listenedAt = time.Now()
-	n.opened.Do(func() { close(n.listening) })
+	n.listeners.markReady()
 
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return closeUnidentified(ctx) })
@@ -552,7 +546,7 @@ func (n *Node) Changed() <-chan struct{} { return n.changed }
 
 // Listening returns a channel that is closed when the listeners are open. It is also closed if Run fails or
 // Close is called.
-func (n *Node) Listening() <-chan struct{} { return n.listening }
+func (n *Node) Listening() <-chan struct{} { return n.listeners.ready }
 
 // Close ends Run and all calls in progress, and waits for them. Then it releases the host, the DHTs' stores
 // and the lock of the data directory. Afterwards, methods that return an error return ErrClosed. It may be
@@ -560,7 +554,7 @@ func (n *Node) Listening() <-chan struct{} { return n.listening }
 func (n *Node) Close() error {
 	return n.life.Close(func() error {
 		n.gater.refuseNewDials()
-		n.opened.Do(func() { close(n.listening) })
+		n.listeners.endWait()
 		n.streams.Drain()
 		if n.relay != nil {
 			n.relay.Close()
