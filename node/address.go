@@ -61,21 +61,7 @@ func HomeAddr() netip.Addr { return netaddr.HomeAddr() }
 
 // LinkAddrs returns a few addresses for a p2pshare link, the most widely reachable first. Shortly
 // after the start, the best addresses may still be missing; see AwaitReach.
-func (n *Node) LinkAddrs() []ma.Multiaddr { return n.ownAddrs.Choose(n.reachableAddrs()) }
-
-// cardAddrs returns the addresses for a meeting in the Mainline DHT.
-func (n *Node) cardAddrs() []ma.Multiaddr { return n.ownAddrs.ChooseForCard(n.reachableAddrs()) }
-
-// reachableAddrs returns all addresses at which other peers can dial this one.
-func (n *Node) reachableAddrs() []ma.Multiaddr {
-	all := n.host.Addrs()
-	for _, a := range n.host.Network().ListenAddresses() {
-		if mapped := n.ports.GetMapping(a); mapped != nil { // libp2p itself adds a new port mapping up to five seconds later
-			all = append(all, mapped)
-		}
-	}
-	return ma.Unique(n.addOtherRelayPorts(all))
-}
+func (n *Node) LinkAddrs() []ma.Multiaddr { return n.addrs.chooseForLink() }
 
 // reachWait limits the wait for a relay or a forwarded port after the start.
 const reachWait = 3 * time.Second
@@ -98,7 +84,9 @@ func (n *Node) AwaitReach(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	patience.AfterFunc(time.Until(n.listeners.readyAt.Add(reachWait)), cancel)
-	mapped, entered := n.ports.settled, n.bootstrapper.tried // each variable is set to nil when its channel was closed, so that select ignores it
+
+	// Each variable is set to nil when its channel was closed, so that select ignores it.
+	mapped, entered := n.addrs.ports.settled, n.bootstrapper.tried
 	if !n.AsksRouter() {
 		mapped = nil
 	}

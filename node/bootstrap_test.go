@@ -205,7 +205,7 @@ func TestOtherPortsOfARelayAreKnown(t *testing.T) {
 		n.host.Peerstore().AddAddr(relay, ma.StringCast(a), peerstore.TempAddrTTL)
 	}
 	want := []ma.Multiaddr{circuitAddr("/ip4/44.0.0.1/tcp/4001", relay), circuitAddr("/ip4/44.0.0.1/tcp/443", relay)}
-	if got := n.addOtherRelayPorts(want[:1]); !slices.EqualFunc(got, want, ma.Multiaddr.Equal) {
+	if got := n.addrs.addOtherRelayPorts(want[:1]); !slices.EqualFunc(got, want, ma.Multiaddr.Equal) {
 		t.Errorf("addOtherRelayPorts = %v, want %v", got, want)
 	}
 }

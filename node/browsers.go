@@ -86,7 +86,7 @@ func (n *Node) BrowserAddrs() []peer.AddrInfo {
 	if n.listeners.webrtc == nil {
 		return nil
 	}
-	known := n.reachableAddrs()
+	known := n.addrs.listReachable()
 	addrs := webrtc.AddrsFor(known, n.listeners.webrtc.Certhash())
 	for relay := range groupByRelay(known) {
 		hash := findRelayCerthash(n.host, relay)
@@ -99,5 +99,5 @@ func (n *Node) BrowserAddrs() []peer.AddrInfo {
 	if len(addrs) == 0 {
 		return nil
 	}
-	return []peer.AddrInfo{{ID: n.ID(), Addrs: n.ownAddrs.Choose(ma.Unique(addrs))}}
+	return []peer.AddrInfo{{ID: n.ID(), Addrs: n.addrs.chooser.Choose(ma.Unique(addrs))}}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/transport"
@@ -69,20 +68,6 @@ func (t circuitTransport) Dial(ctx context.Context, a ma.Multiaddr, p peer.ID) (
 		a = used.Encapsulate(netaddr.CircuitVia(relay.ID))
 	}
 	return t.Client.Dial(ctx, a, p)
-}
-
-// addOtherRelayPorts adds the addresses through the other public TCP ports of the relays in addrs. If a relay listens
-// on port 4001, libp2p leaves out its other ports, although some networks only allow 443.
-func (n *Node) addOtherRelayPorts(addrs []ma.Multiaddr) []ma.Multiaddr {
-	all := slices.Clone(addrs)
-	for relay := range groupByRelay(addrs) {
-		for _, a := range n.host.Peerstore().Addrs(relay) {
-			if netaddr.IsPlainTCP(a) && !netaddr.IsPrivate(a) {
-				all = append(all, a.Encapsulate(netaddr.CircuitVia(relay)))
-			}
-		}
-	}
-	return all
 }
 
 // The reasons for which a relay that carries content refuses that. An ErrRelayOnly may match one of them.

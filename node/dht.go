@@ -58,7 +58,7 @@ func (n *Node) createDHTs(ctx context.Context) (err error) {
 		Values:        n.cfg.Values,
 		Entries:       entries,
 		IsEntry:       n.bootstrapper.isBootstrapPeer,
-		Entered:       n.signalJoined,
+		Entered:       n.addrs.signalJoined,
 		IsSimulated:   n.cfg.Machine != nil,
 		Log:           n.log,
 	})
@@ -66,15 +66,10 @@ func (n *Node) createDHTs(ctx context.Context) (err error) {
 	return err
 }
 
-func (n *Node) signalJoined() {
-	n.join.Ring()
-	n.signalAddrsChanged()
-}
-
 // NextJoin returns a channel that is closed when this peer next meets DHT servers that may lack its records: it has
 // entered a DHT, or a bootstrap peer is connected again. The node then repeats the keys of KeepProviding itself.
 // The caller must repeat its own calls of Provide and PutValue.
-func (n *Node) NextJoin() <-chan struct{} { return n.join.Next() }
+func (n *Node) NextJoin() <-chan struct{} { return n.addrs.join.Next() }
 
 // EndDeadBootstrapConns is like EndDead for all bootstrap peers. Without it, a dead connection to one of them counts
 // as open for up to 35 seconds.

@@ -65,7 +65,7 @@ func (n *Node) newHost(gate *membership.Gate, sockets *mainline.Sockets) (host.H
 		libp2p.ConnectionGater(&n.gater),
 		libp2p.UserAgent(cmp.Or(n.cfg.UserAgent, "p2pshare")),
 		libp2p.AddrsFactory(func(known []ma.Multiaddr) []ma.Multiaddr {
-			return n.addSlotAddrs(n.outside.addExternalAddrs(n.correctInterfaceAddrs(known)))
+			return n.addSlotAddrs(n.addrs.complete(known))
 		}),
 		metricsOption(n.cfg.Metrics),
 		// By default, libp2p stops dialling over IPv6 or UDP if nearly all such dials fail. A dial also
@@ -120,7 +120,7 @@ func (n *Node) reachabilityOptions() []libp2p.Option {
 	}
 	opts := []libp2p.Option{libp2p.EnableAutoNATv2()}
 	if n.cfg.canMapPorts() {
-		opts = append(opts, libp2p.NATManager(func(network.Network) basichost.NATManager { return &n.ports }))
+		opts = append(opts, libp2p.NATManager(func(network.Network) basichost.NATManager { return &n.addrs.ports }))
 	}
 	return opts
 }

@@ -59,8 +59,8 @@ func (n *Node) UseIPFS(ctx context.Context) (err error) {
 	if err := n.createIPFSClient(ctx); err != nil {
 		return err
 	}
-	defer n.signalAddrsChanged()
-	return errors.Join(n.startAutoRelay(), n.setInitialReachability())
+	defer n.addrs.signalChanged()
+	return errors.Join(n.startAutoRelay(), n.addrs.setInitialReachability())
 }
 
 func (n *Node) HasIPFS() bool { return n.ipfs.Load() != nil }

@@ -32,19 +32,11 @@ func (n *Node) transportOptions(sockets *mainline.Sockets) []libp2p.Option {
 	}
 }
 
-// correctInterfaceAddrs replaces the addresses that libp2p knows by those that the machine has now.
-func (n *Node) correctInterfaceAddrs(known []ma.Multiaddr) []ma.Multiaddr {
-	if n.cfg.Machine != nil {
-		return netaddr.ReplaceInterfaceAddrs(n.cfg.Machine, known, n.transports.SimulatedListenAddrs())
-	}
-	return n.moves.replaceStaleAddrs(known, func() ([]ma.Multiaddr, error) { return netaddr.ResolveListen(n.host.Network().ListenAddresses()) })
-}
-
 // listenOnMachine opens the listeners of the real or the simulated computer.
 func (n *Node) listenOnMachine() error {
 	switch {
 	case n.cfg.Machine == nil:
-		n.moves.detectUnlistedInterfaces()
+		n.addrs.moves.detectUnlistedInterfaces()
 		err := openListeners(n.host.Network(), n.cfg.Listen, n.home, n.log)
 		if err == nil && n.cfg.Role == RoleHelper {
 			keepNamedPort(n.cfg.Listen, n.home, n.log)

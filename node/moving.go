@@ -7,10 +7,8 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	ma "github.com/multiformats/go-multiaddr"
@@ -40,7 +38,6 @@ type moveTracker struct {
 	gone map[netip.Addr]bool // guarded by mu: addresses that the machine has recently lost
 	here context.Context     // guarded by mu: ends when the machine moves to another network or wakes up
 	move context.CancelFunc  // guarded by mu: cancels the context above
-	lost atomic.Bool         // this peer was reachable before it lost its public address
 	// unlisted is true if libp2p can't list the interfaces. It is guarded by mu, and set when the host exists.
 	unlisted bool
 }
@@ -62,9 +59,12 @@ func (t *moveTracker) signalMove() {
 	t.init()
 }
 
+// nextMove returns a channel that is closed when the machine moves to another network.
+func (t *moveTracker) nextMove() <-chan struct{} { return t.contextUntilNextMove().Done() }
+
 // Moved returns a channel that is closed when this machine next moves to another network or wakes up.
 // Operations that have failed may then succeed.
-func (n *Node) Moved() <-chan struct{} { return n.moves.contextUntilNextMove().Done() }
+func (n *Node) Moved() <-chan struct{} { return n.addrs.moves.nextMove() }
 
 // detectUnlistedInterfaces records whether libp2p can list the interfaces. Call it only when the host exists;
 // see replaceStaleAddrs.
@@ -119,7 +119,7 @@ func (n *Node) recoverFromNetworkChanges(ctx context.Context) error {
 // resetAfterNetworkChange handles a move: it closes connections and forgets failed dials from the previous network, and
 // announces the new addresses.
 func (n *Node) resetAfterNetworkChange(m netaddr.Move) {
-	n.moves.recordNetworkChange(m, time.Now())
+	n.addrs.moves.recordNetworkChange(m, time.Now())
 	transports.ForgetInterfaces(n.host)
 	if s, ok := n.host.Network().(*swarm.Swarm); ok {
 		for _, p := range n.host.Peerstore().PeersWithAddrs() {
@@ -129,9 +129,9 @@ func (n *Node) resetAfterNetworkChange(m netaddr.Move) {
 	closeConnsFrom(n.host.Network(), m.Gone, n.log)
 	n.bulk.CloseOnLostAddrs(m.Gone)
 	n.punch.ForgetAddrs()
-	n.updateReachabilityAndAddrs()
+	n.addrs.updateReachabilityAndAddrs()
 	n.Greet()
-	n.moves.signalMove()
+	n.addrs.moves.signalMove()
 }
 
 func closeConnsFrom(on network.Network, gone []netip.Addr, log *slog.Logger) {
@@ -141,32 +141,6 @@ func closeConnsFrom(on network.Network, gone []netip.Addr, log *slog.Logger) {
 			c.Close()
 		}
 	}
-}
-
-// updateReachabilityAndAddrs makes libp2p update and announce this peer's addresses. A peer that has lost its public
-// address then looks for a relay.
-func (n *Node) updateReachabilityAndAddrs() {
-	if n.cfg.Role != RolePeer {
-		return
-	}
-	reachable := n.Reachability()
-	switch public := hasPublicAddr(n.host); {
-	case !public && (len(n.cfg.Bootstrap) > 0 || n.HasIPFS()):
-		if reachable == network.ReachabilityPublic {
-			n.moves.lost.Store(true)
-		}
-		reachable = network.ReachabilityPrivate
-	case public && n.moves.lost.Swap(false) && reachable == network.ReachabilityPrivate:
-		reachable = network.ReachabilityUnknown // the new address was not tested yet
-	}
-	if err := n.assumeReachability(reachable); err != nil {
-		n.log.Warn("this peer's addresses are not updated", "err", err)
-	}
-}
-
-// hasPublicAddr reports whether this peer has a public address of its own, not only the address of a relay.
-func hasPublicAddr(h host.Host) bool {
-	return slices.ContainsFunc(h.Addrs(), func(a ma.Multiaddr) bool { return manet.IsPublicAddr(a) && !netaddr.Relayed(a) })
 }
 
 // replaceStaleAddrs corrects the addresses that libp2p announces, because libp2p's list of interfaces is up to a

@@ -31,16 +31,12 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/netip"
-	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
-	"github.com/libp2p/go-libp2p/core/event"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/p2p/host/autorelay"
@@ -59,7 +55,6 @@ import (
 	"github.com/p2pshare/p2pshare/node/internal/streams/serving"
 	"github.com/p2pshare/p2pshare/node/internal/streams/transports"
 	"github.com/p2pshare/p2pshare/node/kit/chans"
-	"github.com/p2pshare/p2pshare/node/kit/lifecycle"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 )
@@ -204,23 +199,17 @@ type Node struct {
 	autoRelay  *autorelay.AutoRelay // nil while this peer looks for no relays; set by New, or under joining
 
 	listeners    *listeners
-	changed      chan struct{} // capacity 1, so that signals for Changed are merged
-	change       Bell          // wakes the callers of NextChange
-	join         Bell          // wakes the callers of NextJoin
 	bootstrapper *bootstrapper
 	learnt       learntPeers
-	outside      externalAddrs
 	relayed      relayedPeers
 	losses       *lossTracker
-	ownAddrs     netaddr.LinkChooser
-	moves        moveTracker
+	addrs        *ownAddrs
 
 	checker    *liveness.Checker
 	streams    *serving.Handlers
 	punch      *punch.Puncher
 	limits     resourceLimits
 	refusals   capacity.Refusals // of a bootstrap peer
-	ports      portForwarder
 	bulk       *transports.Bulk
 	transports *transports.Set
 	relay      *relay.Relay // nil: this peer is not a relay
@@ -240,7 +229,6 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		cfg:       cfg,
 		log:       cmp.Or(cfg.Log, slog.New(slog.DiscardHandler)),
 		listeners: newListeners(),
-		changed:   make(chan struct{}, 1),
 
 		joinedIPFS: make(chan struct{}),
 	}
@@ -252,11 +240,6 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 
 	n.streams = serving.New(n.log)
 	n.limits = limitsForRole(cfg.Role)
-	n.ports.init(func() netip.Addr { return n.punch.IP4() })
-	n.outside.announced = cfg.Announce
-	n.ownAddrs.Machine = cfg.Machine
-	n.ownAddrs.Announced = cfg.Announce
-	n.moves.init()
 
 	if n.InClosedNetwork() && cfg.IPFS {
 		return nil, ErrClosedNetwork
@@ -282,11 +265,24 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		gate = membership.New(cfg.NetworkKey, n.streams)
 	}
 	n.transports = transports.New(n.key, cfg.Proxy)
+	n.addrs = newOwnAddrs(ownAddrsConfig{
+		Role:             cfg.Role,
+		Announce:         cfg.Announce,
+		Machine:          cfg.Machine,
+		HasBootstrap:     len(cfg.Bootstrap) > 0,
+		IsMock:           cfg.Host != nil,
+		HasIPFS:          n.HasIPFS,
+		ObservedIP:       func() netip.Addr { return n.punch.IP4() },
+		SimulatedListens: n.transports.SimulatedListenAddrs,
+		Log:              n.log,
+	})
+
 	sockets := new(mainline.Sockets)
 	n.host, err = n.newHost(gate, sockets)
 	if err != nil {
 		return nil, err
 	}
+	n.addrs.host = n.host
 	n.relayed.watch(n.host.Network())
 	n.bulk, err = transports.NewBulk(n.host, n.transports, n.streams, n.log)
 	if err != nil {
@@ -312,15 +308,15 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		Key:         n.key,
 		Peers:       cfg.Bootstrap,
 		Checker:     n.checker,
-		UntilMove:   n.moves.contextUntilNextMove,
+		UntilMove:   n.addrs.moves.contextUntilNextMove,
 		Dir:         n.home.Dir(),
 		Proxy:       cfg.Proxy,
 		DialPlain:   n.cfg.dialPlain,
 		IDChanged:   cfg.BootstrapChanged,
 		CompareKeys: n.keys.awaitKeyComparison,
-		Entered:     n.signalJoined,
+		Entered:     n.addrs.signalJoined,
 		KeepSlot:    n.keepSlot,
-		Changed:     n.NextChange,
+		Changed:     n.addrs.change.Next,
 		Log:         n.log,
 	})
 	n.rollCall = &rollCaller{host: n.host, keys: n.keys, bootstrapper: n.bootstrapper}
@@ -331,7 +327,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		Sockets:    sockets,
 		Life:       &n.life,
 		Listening:  n.listeners.ready,
-		Addrs:      n.cardAddrs,
+		Addrs:      n.addrs.chooseForCard,
 		Dial:       n.Dial,
 		EndDead:    n.checker.EndDead,
 		IsNeighbor: n.lan.isNeighbor,
@@ -403,7 +399,7 @@ func (n *Node) Listen() error {
 	}
 
 	return n.listeners.openOnce(func() error {
-		err := errors.Join(n.listenOnMachine(), n.setInitialReachability())
+		err := errors.Join(n.listenOnMachine(), n.addrs.setInitialReachability())
 		n.listeners.listenForBrowsers(n.host, n.cfg.Role, n.log)
 		return err
 	})
@@ -452,7 +448,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 			if !n.AsksRouter() && chans.Await(ctx, n.joinedIPFS) != nil {
 				return nil
 			}
-			return n.ports.run(ctx, n)
+			return n.addrs.ports.run(ctx, n.host.Network(), n.Moved, n.log)
 		})
 	}
 
@@ -469,9 +465,11 @@ func (n *Node) Run(ctx context.Context) (err error) {
 
 	if !n.cfg.Offline {
 		n.bootstrapper.keepBootstrapPeersConnected(ctx, g)
-		g.Go(func() error { return n.announceAddrChanges(ctx) })
+		g.Go(func() error { return n.addrs.announceChanges(ctx, n.slots.list) })
 		if n.cfg.Role == RoleHelper {
-			g.Go(func() error { return n.outside.collectObservedAddrs(ctx, n.host, n.IsOutsider, n.pushAddrs) })
+			g.Go(func() error {
+				return n.addrs.outside.collectObservedAddrs(ctx, n.host, n.IsOutsider, n.addrs.pushAddrs)
+			})
 		} else {
 			g.Go(func() error { return n.checker.CloseIdle(ctx, n.mustKeepIdleConn) })
 		}
@@ -492,57 +490,14 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	return err
 }
 
-// addrSettle is how long this peer's addresses must be stable before Changed gets a signal, because identify
-// and AutoNAT change them in bursts.
-const addrSettle = 500 * time.Millisecond
-
-// announceAddrChanges sends a signal to Changed when this peer's addresses have changed, because its provider records
-// then contain old addresses.
-func (n *Node) announceAddrChanges(ctx context.Context) error {
-	events := []any{new(event.EvtLocalAddressesUpdated), new(event.EvtAutoRelayAddrsUpdated)}
-	if n.cfg.Role == RolePeer && len(n.cfg.Bootstrap) > 0 { // see addSlotAddrs
-		events = append(events, new(event.EvtPeerIdentificationCompleted))
-	}
-	sub, err := n.host.EventBus().Subscribe(events)
-	if err != nil {
-		return fmt.Errorf("watch own addresses: %w", err)
-	}
-	defer sub.Close()
-
-	settle := time.NewTimer(addrSettle)
-	settle.Stop()
-	public := hasPublicAddr(n.host)
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case e := <-sub.Out():
-			met, isOtherPeer := e.(event.EvtPeerIdentificationCompleted)
-			if !isOtherPeer {
-				settle.Reset(addrSettle)
-			} else if slices.Contains(n.slots.list(), met.Peer) { // it may have new addresses
-				n.updateReachabilityAndAddrs()
-			}
-		case <-settle.C:
-			had := public
-			public = hasPublicAddr(n.host)
-			if public != had {
-				n.updateReachabilityAndAddrs() // the router may have started or stopped forwarding a port
-			}
-			n.signalAddrsChanged()
-		}
-	}
-}
-
-func (n *Node) signalAddrsChanged() {
-	lifecycle.Signal(n.changed)
-	n.change.Ring()
-}
-
 // Changed returns a channel that gets a signal when announcements should be repeated, because this peer has
 // entered a network or its addresses have changed. Unread signals are merged. Only one goroutine may read the
 // channel; other goroutines use NextChange.
-func (n *Node) Changed() <-chan struct{} { return n.changed }
+func (n *Node) Changed() <-chan struct{} { return n.addrs.changed }
+
+// NextChange returns a channel that is closed at the next signal of Changed. Unlike the channel of Changed,
+// it can be read by any number of goroutines.
+func (n *Node) NextChange() <-chan struct{} { return n.addrs.change.Next() }
 
 // Listening returns a channel that is closed when the listeners are open. It is also closed if Run fails or
 // Close is called.

@@ -11,9 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/libp2p/go-libp2p/p2p/host/eventbus"
 	ma "github.com/multiformats/go-multiaddr"
-	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/p2pshare/p2pshare/node/internal/self/netaddr"
 	"golang.org/x/sync/errgroup"
 )
@@ -133,67 +131,8 @@ func (ea *externalAddrs) collectObservedAddrs(ctx context.Context, h host.Host, 
 	}
 }
 
-// pushAddrs makes a bootstrap peer send its addresses to its devices now. libp2p reads them after each event about its
-// reachability, and otherwise every five seconds.
-func (n *Node) pushAddrs() {
-	if err := n.assumeReachability(network.ReachabilityPublic); err != nil {
-		n.log.Debug("the new address is announced later", "err", err)
-	}
-}
-
 func hasConnFrom(conns []network.Conn) func(netip.Prefix) bool {
 	return func(from netip.Prefix) bool {
 		return slices.ContainsFunc(conns, func(c network.Conn) bool { return netaddr.NetworkOf(c.RemoteMultiaddr()) == from })
 	}
 }
-
-// Reachability returns whether other peers can dial this one from the internet. It is unknown until some
-// other peers have tested it (AutoNAT).
-func (n *Node) Reachability() network.Reachability {
-	said, err := n.host.EventBus().Subscribe(new(event.EvtLocalReachabilityChanged))
-	if err != nil {
-		return network.ReachabilityUnknown
-	}
-	defer said.Close()
-	// The event bus delivers the last event in a goroutine, under a lock. Creating an emitter takes the same
-	// lock, and so waits until the event has arrived.
-	if after, err := n.host.EventBus().Emitter(new(event.EvtLocalReachabilityChanged)); err == nil {
-		after.Close()
-	}
-	select {
-	case e := <-said.Out():
-		if e, ok := e.(event.EvtLocalReachabilityChanged); ok {
-			return e.Reachability
-		}
-	default:
-	}
-	return network.ReachabilityUnknown
-}
-
-// setInitialReachability makes libp2p assume at the start that this peer is behind a NAT or a firewall, so that it gets
-// a relay address in the first second. If this peer has a public address, setInitialReachability only sets the
-// reachability to unknown, because home routers may block inbound IPv6. AutoNAT corrects wrong assumptions after 17 s.
-func (n *Node) setInitialReachability() error {
-	if n.cfg.Role != RolePeer || n.cfg.Host != nil || (len(n.cfg.Bootstrap) == 0 && !n.HasIPFS()) {
-		return nil
-	}
-	assumed := network.ReachabilityPrivate
-	if slices.ContainsFunc(n.host.Addrs(), manet.IsPublicAddr) {
-		assumed = network.ReachabilityUnknown
-	}
-	return n.assumeReachability(assumed)
-}
-
-// assumeReachability makes libp2p assume that this peer can, or can't, be dialled from the internet.
-func (n *Node) assumeReachability(r network.Reachability) error {
-	said, err := n.host.EventBus().Emitter(new(event.EvtLocalReachabilityChanged), eventbus.Stateful)
-	if err != nil {
-		return fmt.Errorf("announce own reachability: %w", err)
-	}
-	defer said.Close()
-	return said.Emit(event.EvtLocalReachabilityChanged{Reachability: r})
-}
-
-// NextChange returns a channel that is closed at the next signal of Changed. Unlike the channel of Changed,
-// it can be read by any number of goroutines.
-func (n *Node) NextChange() <-chan struct{} { return n.change.Next() }

@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"net/netip"
 	"strconv"
 	"sync"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/network"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node/internal/reach/portmap"
 	"github.com/p2pshare/p2pshare/node/internal/self/netaddr"
@@ -81,15 +83,16 @@ func (p *portForwarder) init(observedIP func() netip.Addr) {
 
 func (p *portForwarder) endWaitForRouter() { p.once.Do(func() { close(p.settled) }) }
 
-func (p *portForwarder) run(ctx context.Context, n *Node) error {
+// run keeps the ports of the listeners of on forwarded, until ctx ends. moved is Node.Moved.
+func (p *portForwarder) run(ctx context.Context, on network.Network, moved func() <-chan struct{}, log *slog.Logger) error {
 	defer p.endWaitForRouter()
 	defer p.unmapAllPorts(context.WithoutCancel(ctx))
 	hope := time.AfterFunc(portsHope, p.endWaitForRouter)
 	defer hope.Stop()
 	// After a move there may be another router, or the lease has expired while the machine slept.
-	for attempt := range retry.Attempts(ctx, retry.Plan{Min: portsAgain, Max: portsAgainMax}, n.Moved) {
-		if err := p.createOrRenewMappings(ctx, n); err != nil {
-			n.log.Debug("the router opens no port", "err", err)
+	for attempt := range retry.Attempts(ctx, retry.Plan{Min: portsAgain, Max: portsAgainMax}, moved) {
+		if err := p.createOrRenewMappings(ctx, on); err != nil {
+			log.Debug("the router opens no port", "err", err)
 		} else {
 			attempt.Pause = portsLease / 3
 			attempt.Next = portsAgain
@@ -101,13 +104,13 @@ func (p *portForwarder) run(ctx context.Context, n *Node) error {
 
 // createOrRenewMappings asks the router to forward a port to each listener. It also renews the leases of ports
 // that are already forwarded. If no router is known, or the known one fails, it searches for a router.
-func (p *portForwarder) createOrRenewMappings(ctx context.Context, n *Node) error {
+func (p *portForwarder) createOrRenewMappings(ctx context.Context, on network.Network) error {
 	if p.router != nil && !netaddr.IsOwn(p.source) {
 		p.unmapAllPorts(ctx) // the router still forwards these ports to the previous address, and must stop before it can forward them to the new one
 		p.router = nil
 	}
 	if p.router != nil {
-		if err := p.mapAllPorts(ctx, n); err == nil {
+		if err := p.mapAllPorts(ctx, on); err == nil {
 			return nil
 		}
 		p.router = nil // search again, because the router was restarted or the machine has moved
@@ -115,7 +118,7 @@ func (p *portForwarder) createOrRenewMappings(ctx context.Context, n *Node) erro
 	var err error
 	p.router, p.source, err = p.find(ctx)
 	if err == nil {
-		err = p.mapAllPorts(ctx, n)
+		err = p.mapAllPorts(ctx, on)
 	}
 	if err != nil {
 		p.router = nil
@@ -140,12 +143,12 @@ func findPortMappingRouter(ctx context.Context) (r portmap.Router, source netip.
 	return r, source, err
 }
 
-func (p *portForwarder) mapAllPorts(ctx context.Context, n *Node) error {
+func (p *portForwarder) mapAllPorts(ctx context.Context, on network.Network) error {
 	outside, err := p.router.External(ctx)
 	if err != nil {
 		return err
 	}
-	for _, a := range n.host.Network().ListenAddresses() {
+	for _, a := range on.ListenAddresses() {
 		m, ok := listenerPortMapping(a)
 		if !ok {
 			continue

@@ -43,7 +43,7 @@ func TestPortsFollowAMachineThatMoves(t *testing.T) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		p.run(ctx, n)
+		p.run(ctx, n.host.Network(), n.Moved, n.log)
 	}()
 	defer func() {
 		stop()

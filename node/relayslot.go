@@ -99,13 +99,13 @@ func (h resettingHost) NewStream(ctx context.Context, p peer.ID, protocols ...pr
 func (n *Node) announceSlot(p peer.ID) (release func()) {
 	n.slots.add(p, 1)
 	n.host.ConnManager().Protect(p, slotTag)
-	n.updateReachabilityAndAddrs()
+	n.addrs.updateReachabilityAndAddrs()
 
 	return func() {
 		if n.slots.add(p, -1) == 0 {
 			n.host.ConnManager().Unprotect(p, slotTag)
 		}
-		n.updateReachabilityAndAddrs()
+		n.addrs.updateReachabilityAndAddrs()
 	}
 }
 
