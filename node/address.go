@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/event"
+	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
@@ -119,8 +120,8 @@ func narrowestScopeTo(on network.Network, p peer.ID) (s netaddr.ReachScope, ok b
 }
 
 // isConnectedPrivately reports whether p is connected directly at an address that is not public.
-func (n *Node) isConnectedPrivately(p peer.ID) bool {
-	scope, ok := narrowestScopeTo(n.host.Network(), p)
+func isConnectedPrivately(h host.Host, p peer.ID) bool {
+	scope, ok := narrowestScopeTo(h.Network(), p)
 	return ok && scope != netaddr.ScopePublic
 }
 

@@ -50,7 +50,7 @@ func (n *Node) relayOptions() []autorelay.Option {
 		autorelay.WithBootDelay(ipfs.RelayPatience),
 		autorelay.WithMinInterval(5 * time.Second),
 		autorelay.WithBackoff(backoff),
-		autorelay.WithMetricsTracer(slotTracer{metrics, &n.slots}),
+		autorelay.WithMetricsTracer(slotTracer{metrics, &n.relays.slots}),
 	}
 }
 

@@ -65,7 +65,7 @@ type bootstrapperConfig struct {
 	UntilMove func() context.Context
 	// Entered is called when a bootstrap peer that is a known member of a DHT is connected again.
 	Entered func()
-	// KeepSlot is Node.keepSlot.
+	// KeepSlot is relayClient.keepSlot.
 	KeepSlot func(ctx context.Context, p peer.ID, markTried func()) (wasFull bool)
 	// Changed is Node.NextChange.
 	Changed func() <-chan struct{}

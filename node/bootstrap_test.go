@@ -82,7 +82,7 @@ func TestBootstrapPeerNeedsNoID(t *testing.T) {
 	helper, _ := start(t, Config{Role: RoleHelper, Listen: at, Bootstrap: boot}) // all machines have the same settings
 	eventually(t, "the peer is in the DHT", func() bool { return early.DHTPeers() == 1 })
 	late, _ := start(t, Config{Bootstrap: boot})
-	eventually(t, "the peer has a slot", func() bool { return slices.Contains(late.slots.list(), helper.ID()) })
+	eventually(t, "the peer has a slot", func() bool { return slices.Contains(late.relays.slots.list(), helper.ID()) })
 }
 
 // lineWatcher notices a text in a log.

@@ -75,7 +75,7 @@ func (n *Node) askForPrivateAddrs(ctx context.Context, p peer.AddrInfo) (private
 	defer cancel()
 
 	for _, server := range n.bootstrapper.knownPeers() {
-		if !n.isConnectedPrivately(server.ID) {
+		if !isConnectedPrivately(n.host, server.ID) {
 			continue
 		}
 		told, err := n.dht.AskForAddrs(ctx, server.ID, p.ID)

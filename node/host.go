@@ -65,7 +65,7 @@ func (n *Node) newHost(gate *membership.Gate, sockets *mainline.Sockets) (host.H
 		libp2p.ConnectionGater(&n.gater),
 		libp2p.UserAgent(cmp.Or(n.cfg.UserAgent, "p2pshare")),
 		libp2p.AddrsFactory(func(known []ma.Multiaddr) []ma.Multiaddr {
-			return n.addSlotAddrs(n.addrs.complete(known))
+			return n.relays.addSlotAddrs(n.addrs.complete(known))
 		}),
 		metricsOption(n.cfg.Metrics),
 		// By default, libp2p stops dialling over IPv6 or UDP if nearly all such dials fail. A dial also

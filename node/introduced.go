@@ -42,23 +42,31 @@ func (n *Node) ConnectIntroduced(ctx context.Context, p, by peer.ID) error {
 func (n *Node) meetAtRelays(ctx context.Context, p peer.ID) {
 	ctx, cancel := context.WithTimeout(ctx, visitorMeetingMax)
 	defer cancel()
-	mustReserve := n.visitorSlots.claimReservation()
-	var circuits []ma.Multiaddr
-	for _, relay := range n.bootstrapper.knownPeers() {
-		addr := n.AddrOf(relay.ID)
-		if addr == nil || !n.rollCall.canUseBootstrapPeer(relay.ID) || len(circuits) == visitorRelaysMax {
-			continue
-		}
-		if mustReserve {
-			client.Reserve(ctx, n.host, relay) // after an error, p may still have a slot
-		}
-		circuits = append(circuits, addr.Encapsulate(ma.StringCast("/p2p/"+relay.ID.String()+"/p2p-circuit")))
-	}
+
+	circuits := n.relays.reserveAsVisitor(ctx, n.bootstrapper.knownPeers(), n.rollCall.canUseBootstrapPeer)
 	for range retry.Attempts(ctx, visitorDials) {
 		if len(circuits) == 0 || n.Dial(ctx, peer.AddrInfo{ID: p, Addrs: circuits}) == nil {
 			return
 		}
 	}
+}
+
+// reserveAsVisitor reserves slots at the first usable relays, unless it has just done so. It returns the addresses through them.
+func (r *relayClient) reserveAsVisitor(ctx context.Context, relays []peer.AddrInfo, canUse func(peer.ID) bool) []ma.Multiaddr {
+	mustReserve := r.visitor.claimReservation()
+
+	var circuits []ma.Multiaddr
+	for _, relay := range relays {
+		addr := remoteAddrOf(r.Host, relay.ID)
+		if addr == nil || !canUse(relay.ID) || len(circuits) == visitorRelaysMax {
+			continue
+		}
+		if mustReserve {
+			client.Reserve(ctx, r.Host, relay) // after an error, the other peer may still have a slot
+		}
+		circuits = append(circuits, addr.Encapsulate(ma.StringCast("/p2p/"+relay.ID.String()+"/p2p-circuit")))
+	}
+	return circuits
 }
 
 // claimReservation reports whether the caller must reserve the slots.

@@ -192,8 +192,6 @@ type Node struct {
 	rollCall *rollCaller
 	meetings *meetings
 
-	visitorSlots visitorSlots
-
 	joining    sync.Mutex           // held by UseIPFS
 	joinedIPFS chan struct{}        // closed when ipfs is set
 	autoRelay  *autorelay.AutoRelay // nil while this peer looks for no relays; set by New, or under joining
@@ -201,7 +199,6 @@ type Node struct {
 	listeners    *listeners
 	bootstrapper *bootstrapper
 	learnt       learntPeers
-	relayed      relayedPeers
 	losses       *lossTracker
 	addrs        *ownAddrs
 
@@ -213,7 +210,7 @@ type Node struct {
 	bulk       *transports.Bulk
 	transports *transports.Set
 	relay      *relay.Relay // nil: this peer is not a relay
-	slots      relaySlots
+	relays     relayClient
 
 	relaySearches relaySearches
 	life          Lifetime
@@ -283,7 +280,12 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		return nil, err
 	}
 	n.addrs.host = n.host
-	n.relayed.watch(n.host.Network())
+	n.relays.attach(relayClientConfig{
+		Host:         n.host,
+		KeepsSlots:   cfg.usesRelays(),
+		SlotsChanged: n.addrs.updateReachabilityAndAddrs,
+		Log:          n.log,
+	})
 	n.bulk, err = transports.NewBulk(n.host, n.transports, n.streams, n.log)
 	if err != nil {
 		return nil, err
@@ -315,7 +317,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		IDChanged:   cfg.BootstrapChanged,
 		CompareKeys: n.keys.awaitKeyComparison,
 		Entered:     n.addrs.signalJoined,
-		KeepSlot:    n.keepSlot,
+		KeepSlot:    n.relays.keepSlot,
 		Changed:     n.addrs.change.Next,
 		Log:         n.log,
 	})
@@ -465,7 +467,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 
 	if !n.cfg.Offline {
 		n.bootstrapper.keepBootstrapPeersConnected(ctx, g)
-		g.Go(func() error { return n.addrs.announceChanges(ctx, n.slots.list) })
+		g.Go(func() error { return n.addrs.announceChanges(ctx, n.relays.slots.list) })
 		if n.cfg.Role == RoleHelper {
 			g.Go(func() error {
 				return n.addrs.outside.collectObservedAddrs(ctx, n.host, n.IsOutsider, n.addrs.pushAddrs)

@@ -20,7 +20,7 @@ const (
 
 // WasRelayed reports whether a relay connects p to this peer, or has brought the two together. After a hole punch, the
 // direct connection alone does not show that: it may look as if p had dialed an address that a person gave it.
-func (n *Node) WasRelayed(p peer.ID) bool { return n.relayed.has(p, time.Now()) }
+func (n *Node) WasRelayed(p peer.ID) bool { return n.relays.relayed.has(p, time.Now()) }
 
 // relayedPeers remembers the peers that were met through a relay. Its methods are safe for concurrent use.
 type relayedPeers struct {

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -35,6 +36,47 @@ const (
 // reserveAgain has the pauses after a bootstrap peer has given no slot, because it is full or is no relay.
 var reserveAgain = retry.Plan{Min: time.Second, Max: time.Minute, Jitter: true}
 
+// RelaysFull reports whether the last relay that this peer asked for a reservation was full.
+func (n *Node) RelaysFull() bool { return n.relays.slots.refused.Load() }
+
+// HasNearBootstrapPeer reports whether this peer uses a bootstrap peer at a private address, or is one itself. It can't know from
+// where others reach that peer.
+func (n *Node) HasNearBootstrapPeer() bool {
+	if n.cfg.Role == RoleHelper {
+		return slices.ContainsFunc(n.Addrs(), func(a ma.Multiaddr) bool { return netaddr.IsPrivate(a) && !manet.IsIPLoopback(a) })
+	}
+	return slices.ContainsFunc(n.bootstrapper.knownPeers(), func(p peer.AddrInfo) bool {
+		return isConnectedPrivately(n.host, p.ID) && n.rollCall.canUseBootstrapPeer(p.ID) && len(n.relays.listRelayAddrs(p.ID)) > 0
+	})
+}
+
+// relayClientConfig has what a relayClient needs of its peer.
+type relayClientConfig struct {
+	Host       host.Host
+	KeepsSlots bool // see Config.usesRelays
+	// SlotsChanged is called when this peer has gained or lost a slot, and so some addresses.
+	SlotsChanged func()
+	Log          *slog.Logger
+}
+
+// relayClient is this peer as a user of relays. It owns the slots at bootstrap peers, and the record of the peers that were met
+// through a relay. Its methods are safe for concurrent use.
+//
+// The zero value has no slots. So libp2p can call addSlotAddrs while it creates the host, which is before attach.
+type relayClient struct {
+	relayClientConfig
+
+	slots   relaySlots
+	visitor visitorSlots
+	relayed relayedPeers
+}
+
+// attach begins to record the connections of the host. Call it once.
+func (r *relayClient) attach(c relayClientConfig) {
+	r.relayClientConfig = c
+	r.relayed.watch(c.Host.Network())
+}
+
 // relaySlots has the slots of this peer. The zero value is ready, and its methods are safe for concurrent use.
 type relaySlots struct {
 	refused atomic.Bool // the last relay that was asked had no room
@@ -43,33 +85,30 @@ type relaySlots struct {
 	held map[peer.ID]int // guarded by mu: for each bootstrap peer, the calls of keepSlot that have a slot there
 }
 
-// RelaysFull reports whether the last relay that this peer asked for a reservation was full.
-func (n *Node) RelaysFull() bool { return n.slots.refused.Load() }
-
 // keepSlot holds a slot at the connected bootstrap peer p until ctx ends. It calls markTried after the first attempt, and
 // reports whether p was too full to give one.
-func (n *Node) keepSlot(ctx context.Context, p peer.ID, markTried func()) (wasFull bool) {
+func (r *relayClient) keepSlot(ctx context.Context, p peer.ID, markTried func()) (wasFull bool) {
 	defer markTried()
-	if !n.cfg.usesRelays() {
+	if !r.KeepsSlots {
 		return false
 	}
 
 	var release func()
 	for attempt := range retry.Attempts(ctx, reserveAgain) {
-		slot, err := n.reserveSlot(ctx, p)
+		slot, err := r.reserveSlot(ctx, p)
 		if err == nil || isFullRelay(err) { // other errors, such as the end of the connection, say nothing about its room
 			wasFull = err != nil
-			n.slots.refused.Store(wasFull)
+			r.slots.refused.Store(wasFull)
 		}
 
 		if err != nil {
-			n.log.Debug("no slot at a bootstrap peer", "peer", p, "err", err)
+			r.Log.Debug("no slot at a bootstrap peer", "peer", p, "err", err)
 		} else {
 			attempt.Pause = max(time.Until(slot.Expiration)/2, reserveAgain.Max)
 		}
 
 		if err == nil && release == nil {
-			release = n.announceSlot(p)
+			release = r.announceSlot(p)
 			defer release()
 		}
 		markTried()
@@ -77,11 +116,11 @@ func (n *Node) keepSlot(ctx context.Context, p peer.ID, markTried func()) (wasFu
 	return wasFull
 }
 
-func (n *Node) reserveSlot(ctx context.Context, p peer.ID) (*client.Reservation, error) {
+func (r *relayClient) reserveSlot(ctx context.Context, p peer.ID) (*client.Reservation, error) {
 	ctx, cancel := patience.WithTimeout(network.WithNoDial(ctx, "slot"), dialWait)
 	defer cancel()
 
-	return client.Reserve(ctx, resettingHost{n.host}, peer.AddrInfo{ID: p})
+	return client.Reserve(ctx, resettingHost{r.Host}, peer.AddrInfo{ID: p})
 }
 
 // resettingHost resets a stream when the context of NewStream ends. client.Reserve would wait a minute for a dead relay.
@@ -96,32 +135,32 @@ func (h resettingHost) NewStream(ctx context.Context, p peer.ID, protocols ...pr
 }
 
 // announceSlot adds the addresses through p to those of this peer, until release is called.
-func (n *Node) announceSlot(p peer.ID) (release func()) {
-	n.slots.add(p, 1)
-	n.host.ConnManager().Protect(p, slotTag)
-	n.addrs.updateReachabilityAndAddrs()
+func (r *relayClient) announceSlot(p peer.ID) (release func()) {
+	r.slots.add(p, 1)
+	r.Host.ConnManager().Protect(p, slotTag)
+	r.SlotsChanged()
 
 	return func() {
-		if n.slots.add(p, -1) == 0 {
-			n.host.ConnManager().Unprotect(p, slotTag)
+		if r.slots.add(p, -1) == 0 {
+			r.Host.ConnManager().Unprotect(p, slotTag)
 		}
-		n.addrs.updateReachabilityAndAddrs()
+		r.SlotsChanged()
 	}
 }
 
 // addSlotAddrs adds the addresses through the bootstrap peers at which this peer has a slot. They follow the present addresses
 // of those peers, because a server behind a router learns its public address late, and that address may change.
-func (n *Node) addSlotAddrs(addrs []ma.Multiaddr) []ma.Multiaddr {
-	for _, relay := range n.slots.list() {
-		for _, a := range n.listRelayAddrs(relay) {
+func (r *relayClient) addSlotAddrs(addrs []ma.Multiaddr) []ma.Multiaddr {
+	for _, relay := range r.slots.list() {
+		for _, a := range r.listRelayAddrs(relay) {
 			addrs = append(addrs, a.Encapsulate(netaddr.CircuitVia(relay)))
 		}
 	}
 	return addrs
 }
 
-func (n *Node) listRelayAddrs(relay peer.ID) []ma.Multiaddr {
-	return chooseRelayAddrs(n.AddrOf(relay), n.host.Peerstore().Addrs(relay))
+func (r *relayClient) listRelayAddrs(relay peer.ID) []ma.Multiaddr {
+	return chooseRelayAddrs(remoteAddrOf(r.Host, relay), r.Host.Peerstore().Addrs(relay))
 }
 
 // chooseRelayAddrs returns the addresses of a relay that this peer tells others. It prefers public ones, and then the one at
@@ -140,17 +179,6 @@ func chooseRelayAddrs(connected ma.Multiaddr, announced []ma.Multiaddr) []ma.Mul
 		usable = []ma.Multiaddr{connected}
 	}
 	return usable[:min(len(usable), slotAddrsMax)]
-}
-
-// HasNearBootstrapPeer reports whether this peer uses a bootstrap peer at a private address, or is one itself. It can't know from
-// where others reach that peer.
-func (n *Node) HasNearBootstrapPeer() bool {
-	if n.cfg.Role == RoleHelper {
-		return slices.ContainsFunc(n.Addrs(), func(a ma.Multiaddr) bool { return netaddr.IsPrivate(a) && !manet.IsIPLoopback(a) })
-	}
-	return slices.ContainsFunc(n.bootstrapper.knownPeers(), func(p peer.AddrInfo) bool {
-		return n.isConnectedPrivately(p.ID) && n.rollCall.canUseBootstrapPeer(p.ID) && len(n.listRelayAddrs(p.ID)) > 0
-	})
 }
 
 // recordAnswer records the result of a request for a slot.
