@@ -18,49 +18,49 @@ import (
 // bootstrap peers are in relayslot.go.
 
 // startAutoRelay starts AutoRelay, unless it is running or this peer needs no relays.
-func (n *Node) startAutoRelay() (err error) {
-	if !n.cfg.usesRelays() || n.autoRelay != nil {
+func (m *ipfsMember) startAutoRelay() (err error) {
+	if !m.UsesRelays || m.autoRelay != nil {
 		return nil
 	}
 
-	n.autoRelay, err = autorelay.NewAutoRelay(n.host, n.relayOptions()...)
+	m.autoRelay, err = autorelay.NewAutoRelay(m.Host, m.relayOptions()...)
 	if err != nil {
 		return fmt.Errorf("look for relays: %w", err)
 	}
-	n.autoRelay.Start()
+	m.autoRelay.Start()
 	return nil
 }
 
-func (n *Node) relayOptions() []autorelay.Option {
+func (m *ipfsMember) relayOptions() []autorelay.Option {
 	relays := 2
-	if len(n.cfg.Bootstrap) > 0 { // a bootstrap peer is the other one
+	if m.HasBootstrap { // a bootstrap peer is the other one
 		relays = 1
 	}
 
 	backoff := time.Minute
-	if len(n.cfg.IPFSPeers) == 0 { // the real public network has thousands of relays, so there is no need to retry one that has failed
+	if !m.HasOwnPeers { // the real public network has thousands of relays, so there is no need to retry one that has failed
 		backoff = time.Hour
 	}
 
-	metrics := autorelay.NewMetricsTracer(autorelay.WithRegisterer(n.cfg.metricsRegisterer()))
+	metrics := autorelay.NewMetricsTracer(autorelay.WithRegisterer(m.Metrics))
 	return []autorelay.Option{
-		autorelay.WithPeerSource(n.findRelayCandidates),
+		autorelay.WithPeerSource(m.findRelayCandidates),
 		autorelay.WithNumRelays(relays),
 		autorelay.WithMinCandidates(4), // the network has many, so wait until there is a choice
 		autorelay.WithBootDelay(ipfs.RelayPatience),
 		autorelay.WithMinInterval(5 * time.Second),
 		autorelay.WithBackoff(backoff),
-		autorelay.WithMetricsTracer(slotTracer{metrics, &n.relays.slots}),
+		autorelay.WithMetricsTracer(slotTracer{metrics, m.Slots}),
 	}
 }
 
 // findRelayCandidates offers servers of the public IPFS DHT to AutoRelay, once this peer listens.
-func (n *Node) findRelayCandidates(ctx context.Context, count int) <-chan peer.AddrInfo {
+func (m *ipfsMember) findRelayCandidates(ctx context.Context, count int) <-chan peer.AddrInfo {
 	offer := make(chan peer.AddrInfo, count)
 	go func() { // ends with ctx, which AutoRelay cancels
 		defer close(offer)
-		if chans.Await(ctx, n.listeners.ready) == nil && n.relaySearches.awaitNextSearch(ctx, n) {
-			n.ipfs.Load().OfferRelays(ctx, offer, count)
+		if chans.Await(ctx, m.Listening) == nil && m.searches.awaitNextSearch(ctx, m.Addrs) {
+			m.client().OfferRelays(ctx, offer, count)
 		}
 	}()
 	return offer
@@ -95,24 +95,26 @@ type relaySearches struct {
 
 // awaitNextSearch waits until the next search may begin. It returns false if ctx ends first. The wait doubles with each
 // search, and is short again after this peer has lost its relay or has moved to another network.
-func (s *relaySearches) awaitNextSearch(ctx context.Context, n *Node) (mayBegin bool) {
+func (s *relaySearches) awaitNextSearch(ctx context.Context, addrs *ownAddrs) (mayBegin bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	due := time.NewTimer(s.gap)
 	defer due.Stop()
 	for {
-		changed := n.NextChange()
-		has := slices.ContainsFunc(n.host.Addrs(), netaddr.Relayed)
+		changed := addrs.change.Next()
+		has := slices.ContainsFunc(addrs.host.Addrs(), netaddr.Relayed)
 		if s.had && !has {
 			s.gap = 0
 			due.Reset(0)
 		}
 		s.had = has
+
 		select {
 		case <-due.C:
 			s.gap = min(max(2*s.gap, relaySearchMin), relaySearchMax)
 			return true
-		case <-n.Moved():
+		case <-addrs.moves.nextMove():
 			s.gap = relaySearchMin
 			return true
 		case <-changed:

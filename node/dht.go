@@ -89,7 +89,7 @@ func (n *Node) WaitDHT(ctx context.Context) bool {
 	ctx, cancel := n.life.Within(ctx)
 	defer cancel()
 
-	client := n.ipfs.Load()
+	client := n.ipfs.client()
 	if client == nil {
 		return n.bootstrapper.waitDHT(ctx)
 	}
@@ -129,7 +129,7 @@ func (n *Node) StopProviding(keys ...mh.Multihash) error {
 	if err := n.life.Err(); err != nil {
 		return err
 	}
-	return errors.Join(n.dht.StopProviding(keys), n.ipfs.Load().StopProviding(keys))
+	return errors.Join(n.dht.StopProviding(keys), n.ipfs.client().StopProviding(keys))
 }
 
 // ProvidesWaiting returns how many keys that were passed to KeepProviding have not been announced yet. It
@@ -189,7 +189,7 @@ func (n *Node) AnswerLookups(provides func(caller network.Stream, key mh.Multiha
 func (n *Node) FindProviders(ctx context.Context, key mh.Multihash) iter.Seq[peer.AddrInfo] {
 	return func(yield func(peer.AddrInfo) bool) {
 		located := map[peer.ID]bool{} // for each peer that was found, whether it has an address
-		for p := range runSearches(n, ctx, n.dht.Providers(key), n.ipfs.Load().Providers(key)) {
+		for p := range runSearches(n, ctx, n.dht.Providers(key), n.ipfs.client().Providers(key)) {
 			wasLocated, seen := located[p.ID]
 			isNews := !seen || (!wasLocated && len(p.Addrs) > 0)
 			if !isNews {

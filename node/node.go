@@ -33,15 +33,11 @@ import (
 	"errors"
 	"log/slog"
 	"net/netip"
-	"sync"
-	"sync/atomic"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/libp2p/go-libp2p/p2p/host/autorelay"
 	ma "github.com/multiformats/go-multiaddr"
-	"github.com/p2pshare/p2pshare/node/internal/discovery/ipfs"
 	"github.com/p2pshare/p2pshare/node/internal/discovery/kademlia"
 	"github.com/p2pshare/p2pshare/node/internal/discovery/mainline"
 	"github.com/p2pshare/p2pshare/node/internal/discovery/neighbors"
@@ -184,17 +180,13 @@ type Node struct {
 	key   crypto.PrivKey
 	host  host.Host
 	gater closingGater
-	dht   *kademlia.DHT               // nil if Config.NoDHT or Config.Offline is set
-	ipfs  atomic.Pointer[ipfs.Client] // nil while this peer does not use the public IPFS DHT
+	dht   *kademlia.DHT // nil if Config.NoDHT or Config.Offline is set
+	ipfs  *ipfsMember
 	lan   *neighborhood
 
 	keys     *keyChecker
 	rollCall *rollCaller
 	meetings *meetings
-
-	joining    sync.Mutex           // held by UseIPFS
-	joinedIPFS chan struct{}        // closed when ipfs is set
-	autoRelay  *autorelay.AutoRelay // nil while this peer looks for no relays; set by New, or under joining
 
 	listeners    *listeners
 	bootstrapper *bootstrapper
@@ -212,8 +204,7 @@ type Node struct {
 	relay      *relay.Relay // nil: this peer is not a relay
 	relays     relayClient
 
-	relaySearches relaySearches
-	life          Lifetime
+	life Lifetime
 }
 
 // New opens the data directory and creates the libp2p host. It opens no listener and dials no peer, because
@@ -226,8 +217,6 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		cfg:       cfg,
 		log:       cmp.Or(cfg.Log, slog.New(slog.DiscardHandler)),
 		listeners: newListeners(),
-
-		joinedIPFS: make(chan struct{}),
 	}
 	defer func() {
 		if err != nil {
@@ -323,6 +312,17 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 	})
 	n.rollCall = &rollCaller{host: n.host, keys: n.keys, bootstrapper: n.bootstrapper}
 
+	n.ipfs = newIPFSMember(ipfsMemberConfig{
+		Host:         n.host,
+		Addrs:        n.addrs,
+		Slots:        &n.relays.slots,
+		Listening:    n.listeners.ready,
+		Metrics:      cfg.metricsRegisterer(),
+		UsesRelays:   cfg.usesRelays(),
+		HasBootstrap: len(cfg.Bootstrap) > 0,
+		IsSimulated:  cfg.Machine != nil,
+		HasOwnPeers:  len(cfg.IPFSPeers) > 0,
+	})
 	n.meetings = &meetings{meetingsConfig: meetingsConfig{
 		Host:       n.host,
 		Key:        n.key,
@@ -361,10 +361,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		n.UseMainline()
 	}
 	if n.cfg.usesIPFS() {
-		if err = n.createIPFSClient(ctx); err != nil {
-			return nil, err
-		}
-		if err = n.startAutoRelay(); err != nil {
+		if err = n.ipfs.joinAtStart(n.ipfsClientConfig()); err != nil {
 			return nil, err
 		}
 	}
@@ -447,7 +444,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 
 	if n.cfg.canMapPorts() {
 		g.Go(func() error {
-			if !n.AsksRouter() && chans.Await(ctx, n.joinedIPFS) != nil {
+			if !n.AsksRouter() && chans.Await(ctx, n.ipfs.joined) != nil {
 				return nil
 			}
 			return n.addrs.ports.run(ctx, n.host.Network(), n.Moved, n.log)
@@ -458,12 +455,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		g.Go(func() error { return n.dht.Run(ctx) })
 		g.Go(func() error { return n.meetings.run(ctx) })
 	}
-	g.Go(func() error {
-		if chans.Await(ctx, n.joinedIPFS) != nil {
-			return nil
-		}
-		return n.ipfs.Load().Run(ctx)
-	})
+	g.Go(func() error { return n.ipfs.run(ctx) })
 
 	if !n.cfg.Offline {
 		n.bootstrapper.keepBootstrapPeersConnected(ctx, g)
@@ -518,11 +510,8 @@ func (n *Node) Close() error {
 		}
 
 		var errs []error
-		if n.autoRelay != nil {
-			errs = append(errs, n.autoRelay.Close())
-		}
-		if n.HasIPFS() {
-			errs = append(errs, n.ipfs.Load().Close())
+		if n.ipfs != nil {
+			errs = append(errs, n.ipfs.close())
 		}
 		if n.dht != nil {
 			errs = append(errs, n.dht.Close())

@@ -53,7 +53,7 @@ func (n *Node) RollCall(ctx context.Context) (a Absent) {
 	var g sync.WaitGroup
 	g.Go(func() { n.rollCall.callBootstrapPeers(ctx, &a) })
 	g.Go(func() { a.LAN, a.Neighbors = n.lan.callNeighbors(ctx) })
-	if client := n.ipfs.Load(); client != nil {
+	if client := n.ipfs.client(); client != nil {
 		client.Wait(ctx)
 		a.IPFS = client.PeerCount() == 0
 	}
@@ -84,7 +84,7 @@ func (n *Node) Disconnected() (a Absent, dialling bool) {
 	}
 
 	a, dialling = n.rollCall.findDisconnected()
-	if client := n.ipfs.Load(); client != nil && client.PeerCount() == 0 {
+	if client := n.ipfs.client(); client != nil && client.PeerCount() == 0 {
 		dialling = dialling || !lifecycle.IsClosed(client.Tried())
 		a.IPFS = true
 	}
