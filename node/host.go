@@ -39,17 +39,15 @@ func (n *Node) newHost(gate *membership.Gate, sockets *mainline.Sockets) (host.H
 	if n.cfg.Host != nil {
 		return n.cfg.Host, nil
 	}
-	resources, err := n.limits.newResourceManager()
+	resources, err := n.quota.newResourceManager()
 	if err != nil {
 		return nil, err
-	}
-	if n.limits.plan > 0 {
-		resources = n.limits.plan.DivideAmongNetworks(resources, &n.refusals)
 	}
 	if gate != nil {
 		resources = gate.GuardStreams(resources)
 	}
-	conns, err := connmgr.NewConnManager(n.limits.connsLow, n.limits.connsHigh, connmgr.WithGracePeriod(n.limits.connsGrace))
+	limits := n.quota.limits
+	conns, err := connmgr.NewConnManager(limits.connsLow, limits.connsHigh, connmgr.WithGracePeriod(limits.connsGrace))
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +112,7 @@ func (n *Node) reachabilityOptions() []libp2p.Option {
 			libp2p.ForceReachabilityPublic(),
 			libp2p.EnableNATService(),
 			// By default only 30 peers a minute are tested. The others would ask again every two seconds, for ever.
-			libp2p.AutoNATServiceRateLimit(n.limits.connsInbound, 3, time.Minute),
+			libp2p.AutoNATServiceRateLimit(n.quota.limits.connsInbound, 3, time.Minute),
 			libp2p.EnableAutoNATv2(),
 		}
 	}

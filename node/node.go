@@ -41,10 +41,8 @@ import (
 	"github.com/p2pshare/p2pshare/node/internal/discovery/kademlia"
 	"github.com/p2pshare/p2pshare/node/internal/discovery/mainline"
 	"github.com/p2pshare/p2pshare/node/internal/discovery/neighbors"
-	"github.com/p2pshare/p2pshare/node/internal/reach/capacity"
 	"github.com/p2pshare/p2pshare/node/internal/reach/liveness"
 	"github.com/p2pshare/p2pshare/node/internal/reach/punch"
-	"github.com/p2pshare/p2pshare/node/internal/reach/relay"
 	"github.com/p2pshare/p2pshare/node/internal/self/home"
 	"github.com/p2pshare/p2pshare/node/internal/self/netaddr"
 	"github.com/p2pshare/p2pshare/node/internal/streams/membership"
@@ -197,11 +195,9 @@ type Node struct {
 	checker    *liveness.Checker
 	streams    *serving.Handlers
 	punch      *punch.Puncher
-	limits     resourceLimits
-	refusals   capacity.Refusals // of a bootstrap peer
+	quota      quota
 	bulk       *transports.Bulk
 	transports *transports.Set
-	relay      *relay.Relay // nil: this peer is not a relay
 	relays     relayClient
 
 	life Lifetime
@@ -225,7 +221,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 	}()
 
 	n.streams = serving.New(n.log)
-	n.limits = limitsForRole(cfg.Role)
+	n.quota.limits = limitsForRole(cfg.Role)
 
 	if n.InClosedNetwork() && cfg.IPFS {
 		return nil, ErrClosedNetwork
@@ -505,9 +501,7 @@ func (n *Node) Close() error {
 		n.gater.refuseNewDials()
 		n.listeners.endWait()
 		n.streams.Drain()
-		if n.relay != nil {
-			n.relay.Close()
-		}
+		n.quota.closeRelay()
 
 		var errs []error
 		if n.ipfs != nil {

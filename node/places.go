@@ -15,15 +15,7 @@ type Places struct {
 }
 
 // Places returns nil unless this peer is a relay.
-func (n *Node) Places() *Places {
-	if n.relay == nil {
-		return nil
-	}
-
-	p := &Places{Taken: n.relay.CountSlots(), Total: n.limits.plan.Places()}
-	p.Refusals, p.LastRefusal = n.refusals.Read()
-	return p
-}
+func (n *Node) Places() *Places { return n.quota.countPlaces() }
 
 // GoMemoryOfBootstrapPeer returns the limit in bytes that Go's garbage collector should have in a process with RoleHelper.
 func GoMemoryOfBootstrapPeer() int64 { return capacity.GoMemory(capacity.Memory()) }

@@ -11,7 +11,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
-	libp2prelay "github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/relay"
 	"github.com/libp2p/go-libp2p/p2p/protocol/identify"
 	"github.com/p2pshare/p2pshare/node/internal/reach/relay"
 	"github.com/p2pshare/p2pshare/node/kit/chans"
@@ -38,12 +37,8 @@ type RelayConfig struct {
 }
 
 func (n *Node) startRelay() {
-	c := n.cfg.Relay
-	n.relay = relay.New(n.host, relay.Config{Slots: n.limits.plan.Places(), Refusals: &n.refusals,
-		Rate: c.Rate, Daily: c.Daily, Circuit: c.Circuit, Blocked: c.isBlocked,
-		Ours:   func(ctx context.Context, p peer.ID) bool { return awaitP2pshareProtocol(ctx, n.host, p) },
-		Tracer: libp2prelay.NewMetricsTracer(libp2prelay.WithRegisterer(n.cfg.metricsRegisterer()))})
-	n.Handle(relay.Protocol, HandlerConfig{PerPeer: relay.StreamsPerPeer, Total: n.limits.connsInbound}, n.relay.Serve)
+	r := n.quota.createRelay(n.host, n.cfg.Relay, n.cfg.metricsRegisterer())
+	n.Handle(relay.Protocol, HandlerConfig{PerPeer: relay.StreamsPerPeer, Total: n.quota.limits.connsInbound}, r.Serve)
 }
 
 func (c RelayConfig) isBlocked(p peer.ID, at netip.Addr) bool {
@@ -94,4 +89,4 @@ func awaitP2pshareProtocol(ctx context.Context, on host.Host, p peer.ID) (suppor
 }
 
 // CarriesContent reports whether this peer is a relay that carries content.
-func (n *Node) CarriesContent() bool { return n.relay != nil && n.cfg.Relay.Rate > 0 }
+func (n *Node) CarriesContent() bool { return n.quota.relay != nil && n.cfg.Relay.Rate > 0 }
