@@ -79,17 +79,3 @@ var (
 	ErrRelayDailyLimit = relay.ErrDailyLimit
 	ErrRelayBusy       = relay.ErrBusy
 )
-
-// addRelayRefusal adds the reason of the relay to an ErrRelayOnly.
-func (n *Node) addRelayRefusal(p peer.ID, err error) error {
-	if !errors.Is(err, ErrRelayOnly) {
-		return err
-	}
-	for _, c := range n.host.Network().ConnsToPeer(p) {
-		limit, _ := c.Stat().Extra[client.StatLimitData].(uint64)
-		if refusal := relay.RefusalOf(limit); refusal != nil {
-			return fmt.Errorf("%w, and %w", err, refusal)
-		}
-	}
-	return err
-}

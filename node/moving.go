@@ -128,7 +128,7 @@ func (n *Node) resetAfterNetworkChange(m netaddr.Move) {
 	}
 	closeConnsFrom(n.host.Network(), m.Gone, n.log)
 	n.bulk.CloseOnLostAddrs(m.Gone)
-	n.punch.ForgetAddrs()
+	n.opener.punch.ForgetAddrs()
 	n.addrs.updateReachabilityAndAddrs()
 	n.Greet()
 	n.addrs.moves.signalMove()

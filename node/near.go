@@ -60,7 +60,7 @@ func (n *Node) OpenNear(ctx context.Context, p peer.ID, proto protocol.ID) (_ St
 // unless the relay carries content. Call HandleBulk before Run.
 func (n *Node) HandleBulk(proto protocol.ID, streams, bulk HandlerConfig, fn func(context.Context, Stream) error) {
 	n.Handle(proto, streams, func(ctx context.Context, s network.Stream) error {
-		if !n.allowsFileTransfer(s.Conn()) {
+		if !n.opener.allowsFileTransfer(s.Conn()) {
 			return ErrRelayOnly
 		}
 		return fn(ctx, StreamOf(s))

@@ -21,7 +21,7 @@
 // leaves either the old or the new file.
 //
 // Start reading at New and Run. host.go configures the libp2p host, bootstrap.go dials the bootstrap peers,
-// way.go decides which connection content uses, loss.go says why one has ended, and closed.go has closed networks.
+// opener.go decides which connection content uses, loss.go says why one has ended, and closed.go has closed networks.
 // Parts that can be read separately are below internal, on the floors reach, discovery, streams and self. The tools in kit are for
 // all four top-level packages.
 package node
@@ -194,7 +194,7 @@ type Node struct {
 
 	checker    *liveness.Checker
 	streams    *serving.Handlers
-	punch      *punch.Puncher
+	opener     *opener
 	quota      quota
 	bulk       *transports.Bulk
 	transports *transports.Set
@@ -254,7 +254,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		HasBootstrap:     len(cfg.Bootstrap) > 0,
 		IsMock:           cfg.Host != nil,
 		HasIPFS:          n.HasIPFS,
-		ObservedIP:       func() netip.Addr { return n.punch.IP4() },
+		ObservedIP:       func() netip.Addr { return n.opener.punch.IP4() },
 		SimulatedListens: n.transports.SimulatedListenAddrs,
 		Log:              n.log,
 	})
@@ -332,7 +332,16 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		Log:        n.log,
 	}}
 
-	n.punch = punch.New(n.host, n.transports, n.listeners.webrtc, n.streams, n.bulk.MovesContent, n.log)
+	n.opener = &opener{
+		host:    n.host,
+		life:    &n.life,
+		keys:    n.keys,
+		losses:  n.losses,
+		punch:   punch.New(n.host, n.transports, n.listeners.webrtc, n.streams, n.bulk.MovesContent, n.log),
+		noRelay: cfg.NoRelay,
+		log:     n.log,
+	}
+
 	if cfg.Host == nil {
 		if err := n.addCircuitTransport(); err != nil {
 			return nil, err
@@ -343,7 +352,7 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 	case cfg.Role == RoleHelper:
 		n.startRelay()
 	case cfg.Machine == nil:
-		if err := n.punch.Serve(); err != nil {
+		if err := n.opener.punch.Serve(); err != nil {
 			return nil, err
 		}
 	}

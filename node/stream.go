@@ -2,8 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"io"
 	"time"
 
@@ -57,37 +55,8 @@ type OpenOptions struct {
 // relay, and OpenOptions.Relay is not set, Open tries to punch a hole for a direct connection. That takes
 // about a second. If no hole can be punched, Open returns ErrRelayOnly after eight seconds, or after sixteen
 // if the peer runs an old version. The caller closes or resets the stream.
-func (n *Node) Open(ctx context.Context, p peer.ID, proto protocol.ID, o OpenOptions) (_ network.Stream, err error) {
-	ctx, end, err := n.life.Use(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer end(&err)
-
-	if err := n.keys.checkProtocolAllowed(p, proto); err != nil {
-		return nil, err
-	}
-
-	conns := n.host.Network().ConnsToPeer(p)
-	defer func() { err = n.losses.markLoss(p, judgeAttempt(err, conns), err) }()
-	if o.Redial {
-		ctx = network.WithForceDirectDial(ctx, "redial")
-	}
-	if o.Relay {
-		return n.losses.watchOpened(n.host.NewStream(network.WithAllowLimitedConn(ctx, "metadata"), p, proto))
-	}
-
-	if n.host.Network().Connectedness(p) == network.Limited {
-		err := n.punch.AwaitDirect(ctx, p)
-		if errors.Is(err, ErrRelayOnly) {
-			return nil, fmt.Errorf("no connection between the two networks: %w", err)
-		}
-		if err != nil {
-			return nil, Errorf("open %s to %s: %w", proto, p, err)
-		}
-	}
-
-	return n.losses.watchOpened(n.host.NewStream(ctx, p, proto))
+func (n *Node) Open(ctx context.Context, p peer.ID, proto protocol.ID, o OpenOptions) (network.Stream, error) {
+	return n.opener.open(ctx, p, proto, o)
 }
 
 // DialStream connects to p like Connect, and opens a stream for proto. After a new connection, Open waits until p
