@@ -9,7 +9,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node/internal/reach/relay"
 	"github.com/p2pshare/p2pshare/node/internal/self/netaddr"
@@ -20,7 +19,7 @@ import (
 // is known or none answers, it asks the DHTs for newer addresses. If p has no ID, it calls Learn first. ctx
 // limits the time for all steps. The error matches ErrNoAnswer if nothing answers at p's addresses.
 func (n *Node) Connect(ctx context.Context, p peer.AddrInfo) error {
-	return n.connectPeer(ctx, p, n.dht != nil, n.connectAndIdentify)
+	return n.connectPeer(ctx, p, n.dht != nil, n.dialer.connectAndIdentify)
 }
 
 // Dial is like Connect, but does not ask the DHTs for addresses. It is for callers that limit their DHT
@@ -51,12 +50,12 @@ func (n *Node) connectPeer(ctx context.Context, p peer.AddrInfo, askDHT bool, di
 		err = n.losses.markLoss(p.ID, loss, n.meetings.explainDial(p.ID, n.keys.explainClosedRelay(p, err)))
 	}()
 	if n.Connected(p.ID) {
-		return n.dialWithDHTFallback(ctx, p, askDHT, dial)
+		return n.dialer.dialWithDHTFallback(ctx, p, askDHT, dial)
 	}
 
 	p.Addrs = append(p.Addrs, n.askForPrivateAddrs(ctx, p)...)
 	return n.checker.DialAndExplain(ctx, p.ID, slices.Concat(p.Addrs, n.host.Peerstore().Addrs(p.ID)), func() error {
-		return n.dialWithDHTFallback(ctx, p, askDHT, dial)
+		return n.dialer.dialWithDHTFallback(ctx, p, askDHT, dial)
 	})
 }
 
@@ -88,27 +87,6 @@ func (n *Node) askForPrivateAddrs(ctx context.Context, p peer.AddrInfo) (private
 }
 
 func isPrivateAndDirect(a ma.Multiaddr) bool { return netaddr.IsPrivate(a) && !netaddr.Relayed(a) }
-
-// dialWithDHTFallback dials p at its known addresses or, if these fail and askDHT is set, at those in the DHTs.
-func (n *Node) dialWithDHTFallback(ctx context.Context, p peer.AddrInfo, askDHT bool, dial func(context.Context, peer.AddrInfo) error) error {
-	err := dial(ctx, p)
-	if haveDialsCrossed(err) && pauseAfterCrossedDials(ctx) == nil {
-		err = dial(ctx, p)
-	}
-	if s, ok := n.host.Network().(*swarm.Swarm); ok && errors.Is(err, swarm.ErrDialBackoff) && !n.checker.SlowRecently(p.ID) {
-		// libp2p refuses to dial p for some seconds after a failed dial. That dial may have failed at once,
-		// because p was just starting, or was made by a DHT lookup with a short timeout. So p may answer now.
-		s.Backoff().Clear(p.ID)
-		err = dial(ctx, p)
-	}
-	if err == nil || ctx.Err() != nil || !askDHT {
-		return err
-	}
-	if found := n.findPeer(ctx, p.ID); len(found.Addrs) > 0 {
-		return dial(ctx, found)
-	}
-	return err
-}
 
 // AddrOf returns the remote address of a connection to p, or nil if p is not connected. It prefers a direct
 // connection to a relayed one.

@@ -33,13 +33,9 @@ func handshakeAsTwoClients(t *testing.T) error {
 
 func TestCrossedDialIsRepeated(t *testing.T) {
 	t.Parallel()
-	n, err := New(t.Context(), Config{Offline: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer n.Close()
+	d := &dialer{host: mockHosts(t, "/ip4/10.0.0.1/tcp/4001")[0]}
 	results := []error{handshakeAsTwoClients(t), nil}
-	err = n.dialWithDHTFallback(t.Context(), peer.AddrInfo{}, false, func(context.Context, peer.AddrInfo) error {
+	err := d.dialWithDHTFallback(t.Context(), peer.AddrInfo{}, false, func(context.Context, peer.AddrInfo) error {
 		next := results[0]
 		results = results[1:]
 		return next

@@ -57,30 +57,38 @@ func (n *Node) Learn(ctx context.Context, p peer.AddrInfo) (_ peer.AddrInfo, err
 		return p, err
 	}
 	defer end(&err)
+	return n.dialer.learnID(ctx, p)
+}
+
+// learnID implements Node.Learn.
+func (d *dialer) learnID(ctx context.Context, p peer.AddrInfo) (peer.AddrInfo, error) {
 	if p.ID != "" {
 		return p, nil
 	}
 	if len(p.Addrs) == 0 {
 		return p, errors.New("a device without ID and address can't be learnt")
 	}
+
 	addr := p.Addrs[0]
 	network, address, err := parseDialTarget(addr)
 	if err != nil {
 		return p, err
 	}
-	if n.cfg.Offline {
+	if d.isOffline {
 		return p, fmt.Errorf("identify the device at %s: this device is offline", address)
 	}
+
 	ctx, cancel := patience.WithTimeout(ctx, learnMax)
 	defer cancel()
-	id, err := n.learnt.resolvePeerIDCached(ctx, addr.String(), func() (peer.ID, error) {
-		id, err := dialAndIdentifyPeer(ctx, n.key, n.cfg.dialPlain, network, address)
+	id, err := d.learnt.resolvePeerIDCached(ctx, addr.String(), func() (peer.ID, error) {
+		id, err := dialAndIdentifyPeer(ctx, d.key, d.dialPlain, network, address)
 		if err == nil {
-			n.log.Info("identified the peer at an address", "addr", address, "peer", id)
+			d.log.Info("identified the peer at an address", "addr", address, "peer", id)
 		}
 		return id, err
 	})
-	if err == nil && id == n.ID() {
+
+	if err == nil && id == d.host.ID() {
 		err = errors.New("it is this device itself")
 	}
 	if err != nil {

@@ -188,7 +188,7 @@ type Node struct {
 
 	listeners    *listeners
 	bootstrapper *bootstrapper
-	learnt       learntPeers
+	dialer       *dialer
 	losses       *lossTracker
 	addrs        *ownAddrs
 
@@ -332,6 +332,15 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		Log:        n.log,
 	}}
 
+	n.dialer = &dialer{
+		host:      n.host,
+		key:       n.key,
+		checker:   n.checker,
+		dialPlain: n.cfg.dialPlain,
+		findPeer:  n.findPeer,
+		isOffline: cfg.Offline,
+		log:       n.log,
+	}
 	n.opener = &opener{
 		host:    n.host,
 		life:    &n.life,

@@ -21,27 +21,27 @@ const identityBytesMax = 16 << 10
 
 // connectAndIdentify connects to p, and makes sure that Speaks knows its protocols. libp2p asks for them only once on each
 // connection, and gives up after five seconds. So a connection that has outlasted an interruption may lack them.
-func (n *Node) connectAndIdentify(ctx context.Context, p peer.AddrInfo) error {
-	if err := n.host.Connect(ctx, p); err != nil || n.Speaks(p.ID, identify.ID) {
+func (d *dialer) connectAndIdentify(ctx context.Context, p peer.AddrInfo) error {
+	if err := d.host.Connect(ctx, p); err != nil || speaks(d.host, p.ID, identify.ID) {
 		return err
 	}
 
 	ctx, cancel := patience.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	h, identifies := n.host.(interface{ IDService() identify.IDService })
-	conns := n.host.Network().ConnsToPeer(p.ID)
+	h, identifies := d.host.(interface{ IDService() identify.IDService })
+	conns := d.host.Network().ConnsToPeer(p.ID)
 	if !identifies || len(conns) == 0 {
 		return nil
 	}
 
 	chans.Await(ctx, h.IDService().IdentifyWait(conns[0]))
-	if n.Speaks(p.ID, identify.ID) || n.askForProtocols(ctx, conns[0]) == nil {
+	if speaks(d.host, p.ID, identify.ID) || d.askForProtocols(ctx, conns[0]) == nil {
 		return nil
 	}
 	return ctx.Err() // nil if p has refused, because a peer need not support the protocol
 }
 
-func (n *Node) askForProtocols(ctx context.Context, c network.Conn) error {
+func (d *dialer) askForProtocols(ctx context.Context, c network.Conn) error {
 	s, err := c.NewStream(network.WithAllowLimitedConn(ctx, "identify"))
 	if err != nil {
 		return err
@@ -56,5 +56,5 @@ func (n *Node) askForProtocols(ctx context.Context, c network.Conn) error {
 	if err := protodelim.UnmarshalFrom(bufio.NewReader(io.LimitReader(s, identityBytesMax)), &answer); err != nil {
 		return err
 	}
-	return n.host.Peerstore().AddProtocols(c.RemotePeer(), protocol.ConvertFromStrings(answer.Protocols)...)
+	return d.host.Peerstore().AddProtocols(c.RemotePeer(), protocol.ConvertFromStrings(answer.Protocols)...)
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/libp2p/go-libp2p/core/peerstore"
 	"github.com/libp2p/go-libp2p/core/protocol"
 	basichost "github.com/libp2p/go-libp2p/p2p/host/basic"
 	"github.com/multiformats/go-multistream"
@@ -73,7 +72,7 @@ func (n *Node) DialStream(ctx context.Context, p peer.AddrInfo, proto protocol.I
 	if err != nil {
 		return nil, err
 	}
-	if err := n.connectPeer(ctx, p, n.dht != nil, n.connectWithoutIdentify); err != nil {
+	if err := n.connectPeer(ctx, p, n.dht != nil, n.dialer.connectWithoutIdentify); err != nil {
 		return nil, err
 	}
 
@@ -89,13 +88,6 @@ func (n *Node) DialStream(ctx context.Context, p peer.AddrInfo, proto protocol.I
 		return nil, err
 	}
 	return n.losses.watchStream(&unlistedStream{s, multistream.NewMSSelect(s, proto)}), nil
-}
-
-// connectWithoutIdentify is libp2p's host.Connect, except that it does not wait until p has listed its protocols.
-func (n *Node) connectWithoutIdentify(ctx context.Context, p peer.AddrInfo) error {
-	n.host.Peerstore().AddAddrs(p.ID, p.Addrs, peerstore.TempAddrTTL)
-	_, err := n.host.Network().DialPeer(ctx, p.ID)
-	return err
 }
 
 // unlistedStream sends the name of its protocol together with the first data.
