@@ -20,10 +20,10 @@
 // OpenHome locks the data directory. The packages above write files there with WriteFile, so that a crash
 // leaves either the old or the new file.
 //
-// Start reading at New and Run. host.go configures the libp2p host, bootstrap.go dials the bootstrap peers,
-// opener.go decides which connection content uses, loss.go says why one has ended, and closed.go has closed networks.
-// Parts that can be read separately are below internal, on the floors reach, discovery, streams and self. The tools in kit are for
-// all four top-level packages.
+// Start reading at New and Run. parts.go builds the parts of a Node, host.go configures the libp2p host, bootstrap.go
+// dials the bootstrap peers, opener.go decides which connection content uses, loss.go says why one has ended, and
+// closed.go has closed networks. Parts that can be read separately are below internal, on the floors reach, discovery,
+// streams and self. The tools in kit are for all four top-level packages.
 package node
 
 import (
@@ -32,7 +32,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"log/slog"
-	"net/netip"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/host"
@@ -40,12 +39,9 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node/internal/discovery/kademlia"
 	"github.com/p2pshare/p2pshare/node/internal/discovery/mainline"
-	"github.com/p2pshare/p2pshare/node/internal/discovery/neighbors"
 	"github.com/p2pshare/p2pshare/node/internal/reach/liveness"
-	"github.com/p2pshare/p2pshare/node/internal/reach/punch"
 	"github.com/p2pshare/p2pshare/node/internal/self/home"
 	"github.com/p2pshare/p2pshare/node/internal/self/netaddr"
-	"github.com/p2pshare/p2pshare/node/internal/streams/membership"
 	"github.com/p2pshare/p2pshare/node/internal/streams/serving"
 	"github.com/p2pshare/p2pshare/node/internal/streams/transports"
 	"github.com/p2pshare/p2pshare/node/kit/chans"
@@ -172,35 +168,37 @@ type Config struct {
 
 // Node is one peer. Its methods are safe for concurrent use.
 type Node struct {
-	cfg   Config
-	log   *slog.Logger
-	home  *home.Home // nil if Config.Dir is empty
-	key   crypto.PrivKey
-	host  host.Host
-	gater closingGater
-	dht   *kademlia.DHT // nil if Config.NoDHT or Config.Offline is set
-	ipfs  *ipfsMember
-	lan   *neighborhood
-
-	keys     *keyChecker
-	rollCall *rollCaller
-	meetings *meetings
-
-	listeners    *listeners
-	bootstrapper *bootstrapper
-	dialer       *dialer
-	losses       *lossTracker
-	addrs        *ownAddrs
-
-	checker    *liveness.Checker
-	streams    *serving.Handlers
-	opener     *opener
-	quota      quota
-	bulk       *transports.Bulk
-	transports *transports.Set
-	relays     relayClient
-
+	cfg  Config
+	log  *slog.Logger
 	life Lifetime
+	home *home.Home // nil if Config.Dir is empty
+	key  crypto.PrivKey
+
+	// The host, and the parts that it is built from; see createHost.
+	host       host.Host
+	gater      closingGater
+	quota      quota
+	transports *transports.Set
+	listeners  *listeners
+	streams    *serving.Handlers
+	addrs      *ownAddrs
+	relays     relayClient
+	keys       *keyChecker
+
+	// The parts that make and watch connections; see createConnectors.
+	bulk    *transports.Bulk
+	checker *liveness.Checker
+	losses  *lossTracker
+	dialer  *dialer
+	opener  *opener
+
+	// The parts that find peers; see createFinders.
+	lan          *neighborhood
+	bootstrapper *bootstrapper
+	rollCall     *rollCaller
+	ipfs         *ipfsMember
+	meetings     *meetings
+	dht          *kademlia.DHT // set by createDHTs; nil if Config.NoDHT or Config.Offline is set
 }
 
 // New opens the data directory and creates the libp2p host. It opens no listener and dials no peer, because
@@ -242,114 +240,14 @@ func New(ctx context.Context, cfg Config) (_ *Node, err error) {
 		return nil, err
 	}
 
-	var gate *membership.Gate
-	if n.InClosedNetwork() {
-		gate = membership.New(cfg.NetworkKey, n.streams)
-	}
-	n.transports = transports.New(n.key, cfg.Proxy)
-	n.addrs = newOwnAddrs(ownAddrsConfig{
-		Role:             cfg.Role,
-		Announce:         cfg.Announce,
-		Machine:          cfg.Machine,
-		HasBootstrap:     len(cfg.Bootstrap) > 0,
-		IsMock:           cfg.Host != nil,
-		HasIPFS:          n.HasIPFS,
-		ObservedIP:       func() netip.Addr { return n.opener.punch.IP4() },
-		SimulatedListens: n.transports.SimulatedListenAddrs,
-		Log:              n.log,
-	})
-
 	sockets := new(mainline.Sockets)
-	n.host, err = n.newHost(gate, sockets)
-	if err != nil {
+	if err := n.createHost(sockets); err != nil {
 		return nil, err
 	}
-	n.addrs.host = n.host
-	n.relays.attach(relayClientConfig{
-		Host:         n.host,
-		KeepsSlots:   cfg.usesRelays(),
-		SlotsChanged: n.addrs.updateReachabilityAndAddrs,
-		Log:          n.log,
-	})
-	n.bulk, err = transports.NewBulk(n.host, n.transports, n.streams, n.log)
-	if err != nil {
+	if err := n.createConnectors(); err != nil {
 		return nil, err
 	}
-
-	n.keys = &keyChecker{host: n.host, gate: gate}
-	n.lan = newNeighborhood(n.host.Network(), neighbors.Config{
-		Port:       cfg.LANPort,
-		Key:        n.key,
-		NetworkKey: cfg.NetworkKey,
-		Alias:      cfg.Alias,
-		Visitor:    cfg.Role == RoleVisitor,
-		Machine:    cfg.Machine,
-		Log:        n.log,
-	})
-
-	n.checker = liveness.New(n.host, !cfg.hasRealSockets(), cfg.Machine, cfg.Proxy, n.bulk.MovesContent, n.log)
-	n.losses = &lossTracker{noteUse: n.checker.NoteUse}
-	n.listenForGoodbyes()
-	n.bootstrapper = newBootstrapper(bootstrapperConfig{
-		Host:        n.host,
-		Key:         n.key,
-		Peers:       cfg.Bootstrap,
-		Checker:     n.checker,
-		UntilMove:   n.addrs.moves.contextUntilNextMove,
-		Dir:         n.home.Dir(),
-		Proxy:       cfg.Proxy,
-		DialPlain:   n.cfg.dialPlain,
-		IDChanged:   cfg.BootstrapChanged,
-		CompareKeys: n.keys.awaitKeyComparison,
-		Entered:     n.addrs.signalJoined,
-		KeepSlot:    n.relays.keepSlot,
-		Changed:     n.addrs.change.Next,
-		Log:         n.log,
-	})
-	n.rollCall = &rollCaller{host: n.host, keys: n.keys, bootstrapper: n.bootstrapper}
-
-	n.ipfs = newIPFSMember(ipfsMemberConfig{
-		Host:         n.host,
-		Addrs:        n.addrs,
-		Slots:        &n.relays.slots,
-		Listening:    n.listeners.ready,
-		Metrics:      cfg.metricsRegisterer(),
-		UsesRelays:   cfg.usesRelays(),
-		HasBootstrap: len(cfg.Bootstrap) > 0,
-		IsSimulated:  cfg.Machine != nil,
-		HasOwnPeers:  len(cfg.IPFSPeers) > 0,
-	})
-	n.meetings = &meetings{meetingsConfig: meetingsConfig{
-		Host:       n.host,
-		Key:        n.key,
-		Sockets:    sockets,
-		Life:       &n.life,
-		Listening:  n.listeners.ready,
-		Addrs:      n.addrs.chooseForCard,
-		Dial:       n.Dial,
-		EndDead:    n.checker.EndDead,
-		IsNeighbor: n.lan.isNeighbor,
-		Log:        n.log,
-	}}
-
-	n.dialer = &dialer{
-		host:      n.host,
-		key:       n.key,
-		checker:   n.checker,
-		dialPlain: n.cfg.dialPlain,
-		findPeer:  n.findPeer,
-		isOffline: cfg.Offline,
-		log:       n.log,
-	}
-	n.opener = &opener{
-		host:    n.host,
-		life:    &n.life,
-		keys:    n.keys,
-		losses:  n.losses,
-		punch:   punch.New(n.host, n.transports, n.listeners.webrtc, n.streams, n.bulk.MovesContent, n.log),
-		noRelay: cfg.NoRelay,
-		log:     n.log,
-	}
+	n.createFinders(sockets)
 
 	if cfg.Host == nil {
 		if err := n.addCircuitTransport(); err != nil {
