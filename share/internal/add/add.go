@@ -9,14 +9,11 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
-	"unicode/utf8"
 
 	"github.com/p2pshare/p2pshare/node/kit/osfile"
-	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/listing"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
@@ -24,7 +21,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/transfer/manifest"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
-	"golang.org/x/sync/semaphore"
 )
 
 // Options has the same fields as share.AddOptions, which documents them.
@@ -52,8 +48,7 @@ type Options struct {
 func (ad *Adder) Add(ctx context.Context, path string, o Options) (report.Share, error) {
 	o.Lstat = nil
 	ad.ReadSpellings(path)
-	job := &addJob{adder: ad, path: path, options: o.readExclusionsFor(path), writers: new(writersDeadline)}
-	s, _, err := job.addPathForUser(ctx)
+	s, _, err := ad.addPathForUser(ctx, task{path: path, options: o.readExclusionsFor(path), writers: new(writersDeadline)})
 	return s, err
 }
 
@@ -76,22 +71,22 @@ func (o Options) readExclusionsFor(path string) Options {
 
 // addPathForUser runs the job for the user. If a comparison finds the files unchanged, unchangedKey is the key
 // of their record. Otherwise unchangedKey is 0.
-func (a *addJob) addPathForUser(ctx context.Context) (_ report.Share, unchangedKey catalog.Key, err error) {
-	if a.path == "" {
+func (ad *Adder) addPathForUser(ctx context.Context, t task) (_ report.Share, unchangedKey catalog.Key, err error) {
+	if t.path == "" {
 		return report.Share{}, 0, fmt.Errorf("an empty path: %w", report.ErrNotShareable)
 	}
-	a.path, err = filepath.Abs(spelling.Disambiguate(a.path))
+	t.path, err = filepath.Abs(spelling.Disambiguate(t.path))
 	if err != nil {
 		return report.Share{}, 0, err
 	}
-	if err := a.checkRequest(); err != nil {
+	if err := t.checkRequest(); err != nil {
 		return report.Share{}, 0, err
 	}
 
-	typed := a.path
-	a.chooseSpelling()
-	holder, isNameTaken := a.adder.FindNameHolder(a.path, a.options)
-	a, s, err := a.runWithRetries(ctx)
+	typed := t.path
+	t.chooseSpelling(ad.Catalog)
+	holder, isNameTaken := ad.FindNameHolder(t.path, t.options)
+	a, s, err := ad.runWithRetries(ctx, t)
 	if err != nil {
 		return s, 0, err
 	}
@@ -106,11 +101,11 @@ func (a *addJob) addPathForUser(ctx context.Context) (_ report.Share, unchangedK
 	}
 	a.scheduleFinishing(s)
 	a.warnAndLiftRestriction(ctx, s)
-	a.adder.restrictRealPlaces(s)
+	ad.restrictRealPlaces(s)
 	a.rememberOwnExclusion()
 	a.applyExclusionsToOthers(ctx)
 	if a.options.Watch || a.previous.Watch != nil {
-		a.adder.Watcher.Reload()
+		ad.Watcher.Reload()
 	}
 
 	if a.run == runCompare {
@@ -119,42 +114,11 @@ func (a *addJob) addPathForUser(ctx context.Context) (_ report.Share, unchangedK
 	return s, unchangedKey, nil
 }
 
-// checkRequest returns an error if the user must not share a.path, which is absolute, or not with this scope.
-func (a *addJob) checkRequest() error {
-	if a.options.Scope.ByID && a.owner.Kind != report.OwnerPin {
-		return report.Explainf(report.ErrRefused, "only pinned content is shared by its ID alone")
-	}
-	if a.options.Scope.ByLink && !a.options.Scope.Unlisted {
-		return report.Explainf(report.ErrRefused, "a share for people with its link must also be unlisted")
-	}
-
-	people := a.options.Scope.People()
-	if len(people) > report.SharePeopleMax {
-		return fmt.Errorf("a share can be for at most %d people, not for %d", report.SharePeopleMax, len(people))
-	}
-	for _, to := range people {
-		if _, err := names.ParsePeerID(to.String()); err != nil {
-			return fmt.Errorf("invalid device ID to share with: %w", err)
-		}
-	}
-
-	const sep = string(filepath.Separator)
-	if strings.Contains(a.path+sep, sep+disk.OldDir+sep) {
-		return fmt.Errorf("old versions of a followed folder may be restricted, so copy them to another folder to share them: %w", report.ErrNotShareable)
-	}
-	if !utf8.ValidString(a.path) { // the catalog stores paths as JSON, which would change this path
-		return fmt.Errorf("the path \"%s\" is not UTF-8: %w: %w", names.Escape(a.path), report.ErrNotShareable, names.ErrBadName)
-	}
-	return nil
-}
-
 // addJob adds a file or directory for the user, scans a watched share, or refreshes a share.
 type addJob struct {
-	adder    *Adder
-	path     string
-	options  Options
+	adder *Adder
+	task
 	progress *report.Meter
-	ownership
 	pinning
 	exclusions
 	isDir bool
@@ -171,12 +135,8 @@ type addJob struct {
 	window     *recordWindow // for the files of previous during a walk of all of them; otherwise nil
 	others     otherRecords
 	equalFiles sync.Map // content.ID → filesByInode; see listRecordsOfFile
-	// reading limits the files that concurrent jobs read, by their total size; nil: no limit.
-	reading *semaphore.Weighted
 
-	writers    *writersDeadline // nil: the job does not wait for a file that is being written
-	unfinished pathList         // the files that were still being written after that wait
-	finishing  finishingFiles
+	unfinished pathList // the files that were still being written after that wait
 
 	batch      []catalog.HashedFile // hashed files to record next
 	batchBytes int64                // approximate size of the outboards (hash trees) of these files
@@ -190,19 +150,8 @@ type addJob struct {
 	warned map[string]bool
 
 	// watch is the record of a watched share, or nil if the share is not watched.
-	watch *catalog.WatchRecord
-	// updatedKey is the key of the share to update; 0: the user adds the path.
-	updatedKey catalog.Key
-	// seq is the sequence number of the share from which the options were read, or 0 if the caller has given
-	// them. The job fails if the number has changed, because the options may then be outdated.
-	seq int64
-	// movedID is the content that the path must have; zero: any. See AddMoved.
-	movedID content.ID
-	// editedUnlisted makes a share unlisted if its content has changed: peers then find it only by its exact
-	// name or ID.
-	editedUnlisted bool
-	enter          func(dir string) // if set, called with the absolute path before a directory is read
-	limits         *scanLimits      // the files that a scan visits; nil: all
+	watch  *catalog.WatchRecord
+	limits *scanLimits // the files that a scan visits; nil: all
 
 	hashed      atomic.Int64 // number of hashed bytes
 	hashedFiles atomic.Int64 // number of hashed files
@@ -221,6 +170,11 @@ type addJob struct {
 
 	links    map[string]string // see disk.Walker.Links
 	repeated linkedFiles
+}
+
+// newJob returns a job for one run of t.
+func (ad *Adder) newJob(t task, kind runKind, progress *report.Meter) *addJob {
+	return &addJob{adder: ad, task: t, run: kind, progress: progress}
 }
 
 // readAndShare reads the file or directory at a.path, and shares it in place of the previous share of this path.

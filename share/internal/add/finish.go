@@ -127,17 +127,17 @@ func hasWriter(path string) bool {
 
 // publishFinished publishes a version of r with the whole of the resting files.
 func (ad *Adder) publishFinished(ctx context.Context, r catalog.Record, resting finishingFiles) (err error) {
-	o, _ := OptionsOf(r) // they are known for each share that can be unfinished
-	a := &addJob{adder: ad, path: r.Path, updatedKey: r.Key, seq: r.Seq, options: o, finishing: resting}
+	t := newUpdateTask(r) // the options are known for each share that can be unfinished
+	t.finishing = resting
 	if r.Kind == names.KindDir && r.Watch == nil {
-		a.only, err = ad.collectPaths(r)
+		t.only, err = ad.collectPaths(r)
 		if err != nil {
 			return err
 		}
-		a.leftOut = catalog.LeftOut{First: r.Problems, Count: r.ProblemCount}
+		t.leftOut = catalog.LeftOut{First: r.Problems, Count: r.ProblemCount}
 	}
 
-	a = a.newRun(runRevise)
+	a := ad.newRun(t, runRevise)
 	s, err := a.readAndShare(ctx)
 	if err != nil || a.unchanged {
 		return err

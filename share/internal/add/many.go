@@ -71,8 +71,8 @@ func (ad *Adder) addConcurrently(ctx context.Context, paths []string, o Options,
 	add := func(i int) {
 		o := o.readExclusionsFor(paths[i])
 		o.WarnMessage = all[i].addWarning
-		a := &addJob{adder: ad, path: paths[i], options: o, reading: reading, writers: writers}
-		all[i].Share, all[i].Key, all[i].Err = a.addPathForUser(ctx)
+		t := task{path: paths[i], options: o, reading: reading, writers: writers}
+		all[i].Share, all[i].Key, all[i].Err = ad.addPathForUser(ctx, t)
 	}
 	busy := map[string]bool{}
 	first := 0
@@ -141,7 +141,7 @@ func (ad *Adder) addFilesInBatch(ctx context.Context, paths []string, o Options,
 	})
 	forEachParallel(fresh, goroutines, func(i int) {
 		if ctx.Err() == nil {
-			works[i] = &addJob{adder: ad, path: paths[i], options: o, progress: meter, writers: writers}
+			works[i] = ad.newJob(task{path: paths[i], options: o, writers: writers}, runAnew, meter)
 			files[i] = works[i].hashNewSmallFile(ctx)
 		}
 	})

@@ -19,7 +19,7 @@ func (ad *Adder) AddMoved(ctx context.Context, old catalog.Record, path string) 
 	o, _ := OptionsOf(old) // if the options are unknown and matter, the content differs
 	o.MovedFrom = old.Path
 	ad.Catalog.Spellings.Add(path)
-	s, _, err := (&addJob{adder: ad, path: path, options: o, movedID: old.ID}).addPathForUser(ctx)
+	s, _, err := ad.addPathForUser(ctx, task{path: path, options: o, movedID: old.ID})
 	return s, err
 }
 

@@ -35,7 +35,7 @@ type Request struct {
 	Warn     func(report.Message)
 }
 
-// ownership is the part of a job that is set only for an owned record.
+// ownership is the part of a task that is set only for an owned record.
 type ownership struct {
 	owner   report.Owner
 	only    *listing.PathSet // see Request
@@ -55,7 +55,7 @@ func (ad *Adder) Record(ctx context.Context, q Request) (report.Share, error) {
 	if err != nil {
 		return report.Share{}, err
 	}
-	_, s, err := a.runWithRetries(ctx)
+	_, s, err := ad.runWithRetries(ctx, a.task)
 	return s, err
 }
 
@@ -99,14 +99,13 @@ func (ad *Adder) scopeOf(owner report.Owner) report.Scope {
 }
 
 // readPathRecords returns the record that the job replaces.
-func (a *addJob) readPathRecords() (known catalog.PathRecords, err error) {
-	c := a.adder.Catalog
-	if a.owner.IsZero() {
-		return c.ReadPath(a.path)
+func (t *task) readPathRecords(c *catalog.Catalog) (known catalog.PathRecords, err error) {
+	if t.owner.IsZero() {
+		return c.ReadPath(t.path)
 	}
-	known.Share, _, err = c.ByOwner(a.owner, a.path)
+	known.Share, _, err = c.ByOwner(t.owner, t.path)
 	if err == nil {
-		known.File, _, err = c.File(known.Share.Key, a.path)
+		known.File, _, err = c.File(known.Share.Key, t.path)
 	}
 	return known, err
 }

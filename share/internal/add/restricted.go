@@ -78,9 +78,6 @@ func (e widerError) Error() string { return string(e) }
 
 func (e widerError) Is(target error) bool { return target == report.ErrRefused }
 
-// isTypedByUser reports whether the user has named the path of the job, and so may lift its restriction.
-func (a *addJob) isTypedByUser() bool { return a.updatedKey == 0 && !a.options.Narrow }
-
 // describeFolder returns who can get the files of the job, and who has asked for it.
 func (a *addJob) describeFolder() access.Folder {
 	o := a.options

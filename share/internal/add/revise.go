@@ -207,8 +207,11 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 
 // scanFiles is like Scan, but visits only the given files of the share r.
 func (ad *Adder) scanFiles(ctx context.Context, r catalog.Record, files []string, enter func(dir string)) (*addJob, report.Share, error) {
-	o, _ := OptionsOf(r)
-	a := &addJob{adder: ad, path: r.Path, updatedKey: r.Key, seq: r.Seq, enter: enter, options: o, previous: r, progress: report.NewMeter(nil, report.PhaseHashing)}
+	t := newUpdateTask(r)
+	t.enter = enter
+	a := ad.newRun(t, runAnew)
+	a.previous = r
+
 	err := a.limitScanToFiles(files)
 	if err != nil {
 		return a, r.Share, err

@@ -15,11 +15,11 @@ import (
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
-// runWithRetries runs the job, and runs it again if an ignore file changes during a run. It returns the job of the
+// runWithRetries runs a job for t, and runs it again if an ignore file changes during a run. It returns the job of the
 // last run, and its result.
-func (a *addJob) runWithRetries(ctx context.Context) (*addJob, report.Share, error) {
+func (ad *Adder) runWithRetries(ctx context.Context, t task) (*addJob, report.Share, error) {
 	for try := 1; ; try++ {
-		last, s, err := a.republishOrRehash(ctx)
+		last, s, err := ad.republishOrRehash(ctx, t)
 		if !errors.Is(err, disk.ErrIgnoreChanged) || try == ignoreTries || ctx.Err() != nil {
 			return last, s, err
 		}
@@ -36,17 +36,22 @@ const (
 	runRevise                 // like runAnew, but records only what differs in a shared directory; see changes.go
 )
 
-// republishOrRehash shares a.path in as few runs as it can. It returns the job of the last run, and its result.
+// republishOrRehash shares t.path in as few runs as it can. It returns the job of the last run, and its result.
 //
 // A directory that the user adds again takes one run. Other jobs mostly find no change, so they first compare, which writes nothing.
-func (a *addJob) republishOrRehash(ctx context.Context) (*addJob, report.Share, error) {
-	known, err := a.readPathRecords()
+func (ad *Adder) republishOrRehash(ctx context.Context, t task) (*addJob, report.Share, error) {
+	known, err := t.readPathRecords(ad.Catalog)
 	if err != nil {
-		return a, report.Share{}, err
+		return nil, report.Share{}, err
 	}
 
+	var a *addJob
 	begin := func(kind runKind) (report.Share, error) {
-		a = a.newRun(kind)
+		earlier := a
+		a = ad.newRun(t, kind)
+		if earlier != nil {
+			a.warned = earlier.warned
+		}
 		if kind == runCompare {
 			a.known = &known
 			a.previous = known.Share
@@ -54,7 +59,7 @@ func (a *addJob) republishOrRehash(ctx context.Context) (*addJob, report.Share, 
 		return a.readAndShare(ctx)
 	}
 
-	isByUser := a.updatedKey == 0 && a.owner.IsZero()
+	isByUser := t.updatedKey == 0 && t.owner.IsZero()
 	first := runCompare
 	switch {
 	case known.Share.Key == 0:
@@ -79,31 +84,15 @@ func (a *addJob) republishOrRehash(ctx context.Context) (*addJob, report.Share, 
 	}
 
 	if err != nil {
-		if inner, ok := errors.AsType[*fs.PathError](err); ok && inner.Path == a.path {
+		if inner, ok := errors.AsType[*fs.PathError](err); ok && inner.Path == t.path {
 			return a, report.Share{}, err // the error already contains the path
 		}
-		return a, report.Share{}, fmt.Errorf("%s: %w", names.Escape(a.path), err)
+		return a, report.Share{}, fmt.Errorf("%s: %w", names.Escape(t.path), err)
 	}
 	return a, s, nil
 }
 
-// newRun returns a job with the same task as a. Of the results of a, it keeps only the warnings that were already given.
-func (a *addJob) newRun(kind runKind) *addJob {
-	return &addJob{
-		adder:          a.adder,
-		path:           a.path,
-		options:        a.options,
-		ownership:      a.ownership,
-		updatedKey:     a.updatedKey,
-		seq:            a.seq,
-		editedUnlisted: a.editedUnlisted,
-		enter:          a.enter,
-		movedID:        a.movedID,
-		run:            kind,
-		reading:        a.reading,
-		writers:        a.writers,
-		finishing:      a.finishing,
-		warned:         a.warned,
-		progress:       report.NewMeter(a.options.Progress, report.PhaseHashing),
-	}
+// newRun is newJob for a run that reports to the Progress of its options.
+func (ad *Adder) newRun(t task, kind runKind) *addJob {
+	return ad.newJob(t, kind, report.NewMeter(t.options.Progress, report.PhaseHashing))
 }

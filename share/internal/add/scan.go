@@ -42,8 +42,7 @@ func (ad *Adder) Scan(ctx context.Context, path string, files []string, enter fu
 	} else {
 		o, _ := OptionsOf(r)
 		o.Progress = progress
-		job := &addJob{adder: ad, path: path, updatedKey: r.Key, seq: r.Seq, enter: enter, options: o}
-		a, s, err = job.runWithRetries(ctx)
+		a, s, err = ad.runWithRetries(ctx, task{path: path, updatedKey: r.Key, seq: r.Seq, enter: enter, options: o})
 	}
 	if err != nil {
 		return result, err

@@ -13,11 +13,11 @@ import (
 // A place has one share, under the path that the user has typed first. Only a link with another name, such as "latest", can give it
 // a second one, and only with the same limits.
 
-// chooseSpelling sets a.path to the path under which the place is shared already.
-func (a *addJob) chooseSpelling() {
-	a.path = a.adder.Catalog.PathOfShare(a.path)
-	if a.options.MovedFrom == a.path {
-		a.options.MovedFrom = ""
+// chooseSpelling sets t.path to the path under which the place is shared already.
+func (t *task) chooseSpelling(c *catalog.Catalog) {
+	t.path = c.PathOfShare(t.path)
+	if t.options.MovedFrom == t.path {
+		t.options.MovedFrom = ""
 	}
 }
 
