@@ -92,10 +92,10 @@ func (ad *Adder) addPathForUser(ctx context.Context, t task) (_ report.Share, un
 	}
 
 	if err := a.replaceOtherSpellings(s, typed); err != nil {
-		a.warnf("", "it may still be shared under another path: %v", err)
+		a.warner.warnf("", "it may still be shared under another path: %v", err)
 	}
 	if isNameTaken {
-		a.warnf("add.name_taken", "the name %s now means %s, and no longer %s; --name gives it another name",
+		a.warner.warnf("add.name_taken", "the name %s now means %s, and no longer %s; --name gives it another name",
 			names.Escape(string(s.Name)), names.Escape(s.Path), names.Escape(holder.Path))
 		a.stopWatching(holder)
 	}
@@ -146,8 +146,6 @@ type addJob struct {
 	diff *recordDiff // nil unless the job may still keep the key of the previous share
 	// listings are the listings and attributes that the job has made. Until they are recorded, only this keeps them on the disk.
 	listings []*listing.File
-	// warned contains the warnings of an earlier run, so that the next run does not repeat them.
-	warned map[string]bool
 
 	// watch is the record of a watched share, or nil if the share is not watched.
 	watch  *catalog.WatchRecord
@@ -158,8 +156,7 @@ type addJob struct {
 	movedFiles  atomic.Int64 // number of files recognised as moved
 	grows       atomic.Bool  // true if the share keeps the previous version of a file that is still growing; another scan is then needed after growthRest
 
-	refused         error // error if Options.Narrow forbids the job; guarded by progress.Exclusive
-	problems        report.Problems
+	refused         error             // error if Options.Narrow forbids the job; guarded by progress.Exclusive
 	ignores         *disk.IgnoreFiles // ignore files that the walk has applied; nil for a single file
 	previousListing *previousListing  // previous version of the directory, opened when needed; used only by the goroutine of the walk
 	unchanged       bool              // true if the shared files have not changed
@@ -170,11 +167,19 @@ type addJob struct {
 
 	links    map[string]string // see disk.Walker.Links
 	repeated linkedFiles
+
+	warner warner
 }
 
 // newJob returns a job for one run of t.
 func (ad *Adder) newJob(t task, kind runKind, progress *report.Meter) *addJob {
-	return &addJob{adder: ad, task: t, run: kind, progress: progress}
+	return &addJob{
+		adder:    ad,
+		task:     t,
+		run:      kind,
+		progress: progress,
+		warner:   warner{progress: progress, sendMessage: t.options.WarnMessage, sendText: t.options.Warn, remembers: kind != runAnew},
+	}
 }
 
 // readAndShare reads the file or directory at a.path, and shares it in place of the previous share of this path.
@@ -365,11 +370,11 @@ func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.Fil
 	}
 	if a.hasTakenOut {
 		if err := a.adder.Catalog.RevokeVersions(old); err != nil {
-			a.warnf("", "other devices may still seed the files that are left out now: %v", err)
+			a.warner.warnf("", "other devices may still seed the files that are left out now: %v", err)
 		}
 	}
 	if old.Key != 0 && old.Name != "" && old.Name != s.Name {
-		a.warnf("add.renamed", "its previous name %s is no longer shared", names.Escape(string(old.Name)))
+		a.warner.warnf("add.renamed", "its previous name %s is no longer shared", names.Escape(string(old.Name)))
 	}
 	a.progress.Flush()
 	return s, nil
@@ -403,11 +408,11 @@ func (a *addJob) removeNewKey() error {
 // hashContent hashes the file or directory at a.path, and sets the content ID and the size of s.
 func (a *addJob) hashContent(ctx context.Context, s *report.Share, info fs.FileInfo) (err error) {
 	if s.Kind == names.KindDir {
-		a.problems.First = slices.Clone(a.leftOut.First)
-		a.problems.Count = a.leftOut.Count
+		a.warner.problems.First = slices.Clone(a.leftOut.First)
+		a.warner.problems.Count = a.leftOut.Count
 		err = a.hashDir(ctx, s)
-		s.Problems = a.problems.First
-		s.ProblemCount = a.problems.Count
+		s.Problems = a.warner.problems.First
+		s.ProblemCount = a.warner.problems.Count
 	} else {
 		a.progress.Expect(info.Size())
 		hashFile := a.hashSingleFile

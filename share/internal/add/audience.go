@@ -19,6 +19,7 @@ import (
 // ChangeAudience implements Library.ChangeAudience of package share. Of the options, it uses Scope, Area and WarnMessage.
 func (ad *Adder) ChangeAudience(ctx context.Context, path string, o Options) (s report.Share, err error) {
 	a := &addJob{adder: ad, path: path, options: o, progress: report.NewMeter(nil, report.PhaseHashing)}
+	a.warner = warner{progress: a.progress, sendMessage: o.WarnMessage}
 	if err := a.checkRequest(); err != nil {
 		return s, err
 	}
@@ -41,7 +42,7 @@ func (ad *Adder) ChangeAudience(ctx context.Context, path string, o Options) (s 
 		ad.Log.Warn("renewing a newer share of the same name failed", "path", path, "err", err)
 	}
 	if err := a.replaceOtherSpellings(s, path); err != nil {
-		a.warnf("", "it may still be shared under another path: %v", err)
+		a.warner.warnf("", "it may still be shared under another path: %v", err)
 	}
 	a.warnAndLiftRestriction(ctx, s)
 	ad.restrictRealPlaces(s)
@@ -58,7 +59,6 @@ func (a *addJob) publishForAudience(ctx context.Context, old catalog.Record) (re
 	options, _ := OptionsOf(old) // the walk's options are not needed
 	options.Scope = a.options.Scope
 	options.Area = a.options.Area
-	options.WarnMessage = a.options.WarnMessage
 	a.options = options
 	a.previous = old
 	a.isDir = old.Kind == names.KindDir
@@ -134,7 +134,7 @@ func (a *addJob) findRestrictedEntries(ctx context.Context) (paths []string, pro
 		p := report.ProblemOf(filepath.ToSlash(strings.TrimPrefix(entry, prefix)), err)
 		paths = append(paths, entry)
 		problems.Add(p)
-		a.warn(p.Warning())
+		a.warner.warn(p.Warning())
 	}
 	return paths, problems, nil
 }

@@ -37,7 +37,7 @@ func (a *addJob) settleBackup(ctx context.Context) (*backup.Patch, error) {
 	}
 
 	for _, problem := range p.Problems {
-		a.reportProblem(problem)
+		a.warner.reportProblem(problem)
 	}
 	for _, part := range p.Parts {
 		if part.Copy == "" {
@@ -152,8 +152,8 @@ func (a *addJob) hashFileForPin(ctx context.Context, s *report.Share, info fs.Fi
 	}
 	s.ID = p.Parts[""].ID
 	s.Size = p.Parts[""].Size
-	s.Problems = a.problems.First
-	s.ProblemCount = a.problems.Count
+	s.Problems = a.warner.problems.First
+	s.ProblemCount = a.warner.problems.Count
 	return nil
 }
 

@@ -278,7 +278,7 @@ func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, queue *
 	if err != nil {
 		return err
 	}
-	w.Problem = a.reportProblem
+	w.Problem = a.warner.reportProblem
 	w.Ignores = a.ignores
 	w.Links = a.links
 	w.Visit = func(e disk.WalkEntry) error { return a.queueEntry(ctx, e, queue) }
@@ -319,7 +319,7 @@ func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, queue *
 	err = w.Walk(ctx)
 	a.linked = w.HasLinkedDirs()
 	if err == nil && w.HiddenCount > 0 {
-		a.warnOfHidden(w.HiddenCount)
+		a.warner.warnOfHidden(w.HiddenCount, a.owner.Kind)
 	}
 	if a.watch != nil {
 		slices.Sort(w.Mounts)
@@ -379,7 +379,7 @@ func (a *addJob) writeListingEntry(ctx context.Context, s *report.Share, list, a
 
 		p := report.ProblemOf(j.entry.Local, r.err)
 		r.file, p.Kept = a.previousRecordAfterError(j, r.err)
-		a.reportProblem(p)
+		a.warner.reportProblem(p)
 		if !p.Kept {
 			return nil
 		}

@@ -152,7 +152,7 @@ func (a *addJob) storeMoreInherited(key catalog.Key) error {
 // warnOfFindings is called after a complete walk.
 func (a *addJob) warnOfFindings() {
 	for _, m := range a.findings.Describe() {
-		a.warn(m)
+		a.warner.warn(m)
 	}
 }
 

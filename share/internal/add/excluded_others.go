@@ -38,7 +38,7 @@ func (a *addJob) applyExclusionsToOthers(ctx context.Context) {
 		err = errors.Join(err, a.adder.retryWithRecord(ctx, r.Owner, r.Path, func(r catalog.Record) error { return a.applyExclusionTo(ctx, r, own) }))
 	}
 	if err != nil {
-		a.warnf("", "other shares, offers and links may still have the excluded files: %v", err)
+		a.warner.warnf("", "other shares, offers and links may still have the excluded files: %v", err)
 	}
 }
 
@@ -67,7 +67,7 @@ func (a *addJob) applyExclusionTo(ctx context.Context, r catalog.Record, own cat
 
 	if left < r.Files {
 		kind := cmp.Or(string(r.Owner.Kind), "share")
-		a.warnf("", "the %s of %s now has only %d of its %s", kind, names.Escape(r.Path), left, report.Count(int(r.Files), "file"))
+		a.warner.warnf("", "the %s of %s now has only %d of its %s", kind, names.Escape(r.Path), left, report.Count(int(r.Files), "file"))
 	}
 	if len(other.rules.ListInherited()) == 0 { // a walk finds the ignore files inside r itself
 		return nil

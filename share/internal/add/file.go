@@ -270,7 +270,7 @@ func (a *addJob) hashOpenFile(ctx context.Context, path string, f *os.File, befo
 			a.unfinished.add(path)
 		}
 	case a.updatedKey == 0 && a.backup == nil && (growing || (written && changedWithin(before, growthRest))):
-		a.warnf("add.being_written", "%s is being written to; the version shared has %d bytes", names.Escape(path), before.Size)
+		a.warner.warnf("add.being_written", "%s is being written to; the version shared has %d bytes", names.Escape(path), before.Size)
 	}
 
 	a.hashedFiles.Add(1)

@@ -55,11 +55,11 @@ func (a *addJob) warnOfUnlistedLinks(published []symlinks.Link) {
 	for _, l := range published {
 		delete(unlisted, l.Path)
 	}
-	maps.DeleteFunc(unlisted, func(at, _ string) bool { return WasLeftOut(report.Share{Problems: a.problems.First}, at) })
+	maps.DeleteFunc(unlisted, func(at, _ string) bool { return WasLeftOut(report.Share{Problems: a.warner.problems.First}, at) })
 
-	if len(unlisted) > 0 && a.problems.Count <= report.ProblemsMax {
+	if len(unlisted) > 0 && a.warner.problems.Count <= report.ProblemsMax {
 		first := slices.Min(slices.Collect(maps.Keys(unlisted)))
-		a.warnf("", "symbolic links that can't be kept, and are left out: %d, such as %s", len(unlisted), names.Escape(first))
+		a.warner.warnf("", "symbolic links that can't be kept, and are left out: %d, such as %s", len(unlisted), names.Escape(first))
 	}
 }
 

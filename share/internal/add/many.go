@@ -170,7 +170,7 @@ func (ad *Adder) addFilesInBatch(ctx context.Context, paths []string, o Options,
 		all[i].Key = f.Record.Key
 		added = append(added, f.Record.Share)
 		if !f.Alone {
-			works[i].options.WarnMessage = all[i].addWarning
+			works[i].warner.sendMessage = all[i].addWarning
 			works[i].warnAndLiftRestriction(ctx, f.Record.Share)
 		}
 	}

@@ -42,7 +42,7 @@ func (a *addJob) stopWatching(holder report.Share) {
 			r.Watched = false
 		})
 		ad.Watcher.Reload()
-		a.warnf("add.not_watched", "%s is no longer watched for changes", names.Escape(holder.Path))
+		a.warner.warnf("add.not_watched", "%s is no longer watched for changes", names.Escape(holder.Path))
 	}
 	if err != nil { // only log it, because the new share is already published
 		ad.Log.Warn("ending the watching of a share failed", "path", holder.Path, "err", err)

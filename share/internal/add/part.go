@@ -86,9 +86,9 @@ func (a *addJob) takeOutIfWider(ctx context.Context, owner report.Owner, dir str
 			return err
 		}
 		if owner.IsZero() {
-			a.warnf("add.taken_out", "%s is now shared without it, and has a new link", names.Escape(dir))
+			a.warner.warnf("add.taken_out", "%s is now shared without it, and has a new link", names.Escape(dir))
 		} else {
-			a.warnf("", "the %s of %s no longer has it", owner.Kind, names.Escape(dir))
+			a.warner.warnf("", "the %s of %s no longer has it", owner.Kind, names.Escape(dir))
 		}
 		return nil
 	})

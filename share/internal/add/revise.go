@@ -133,7 +133,7 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 	if err := a.hashTreeIntoListing(ctx, &s, root, files[0], files[1]); err != nil {
 		return s, err
 	}
-	if a.problems.Count > 0 || a.diskMissing || len(a.watch.Mounts) > 0 {
+	if a.warner.problems.Count > 0 || a.diskMissing || len(a.watch.Mounts) > 0 {
 		return s, watch.ErrWhole
 	}
 	was, err := listings.Open(old.ID)

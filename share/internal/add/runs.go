@@ -50,7 +50,7 @@ func (ad *Adder) republishOrRehash(ctx context.Context, t task) (*addJob, report
 		earlier := a
 		a = ad.newRun(t, kind)
 		if earlier != nil {
-			a.warned = earlier.warned
+			a.warner.warned = earlier.warner.warned
 		}
 		if kind == runCompare {
 			a.known = &known

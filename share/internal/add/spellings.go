@@ -61,7 +61,7 @@ func (a *addJob) replaceShare(old catalog.Record, now report.Share) error {
 	}
 	ad.Files.ReportEnd(old, report.StateRemoved)
 	if old.Name != now.Name {
-		a.warnf("add.renamed", "its previous name %s is no longer shared", names.Escape(string(old.Name)))
+		a.warner.warnf("add.renamed", "its previous name %s is no longer shared", names.Escape(string(old.Name)))
 	}
 	return errors.Join(err, ad.Catalog.PutTypedAs(old.Path, now.Path), ad.Catalog.ForgetExclusion(old.Path))
 }

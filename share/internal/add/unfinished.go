@@ -172,7 +172,7 @@ func pathOfUnfinished(r catalog.Record, local string) string {
 // scheduleFinishing tells the user which files of the new share s are unfinished, and hands them to KeepFinishing.
 func (a *addJob) scheduleFinishing(s report.Share) {
 	for _, local := range s.Unfinished {
-		a.warnf("add.being_written", "%s is unfinished, because a program is still writing it; the whole file is shared when it rests", names.Escape(local))
+		a.warner.warnf("add.being_written", "%s is unfinished, because a program is still writing it; the whole file is shared when it rests", names.Escape(local))
 	}
 	if len(s.Unfinished) > 0 {
 		a.adder.newUnfinished.add(s.Path)
