@@ -128,8 +128,7 @@ type addJob struct {
 	mayMeetRenamed bool
 
 	own      []disk.Identity // files and directories in this peer's data directories
-	key      catalog.Key
-	previous catalog.Record // the share to replace; its Key is 0 if there is none
+	previous catalog.Record  // the share to replace; its Key is 0 if there is none
 	// known has the records of path that were read just before a run that only compares. Otherwise it is nil.
 	known      *catalog.PathRecords
 	window     *recordWindow // for the files of previous during a walk of all of them; otherwise nil
@@ -138,12 +137,7 @@ type addJob struct {
 
 	unfinished pathList // the files that were still being written after that wait
 
-	batch      []catalog.HashedFile // hashed files to record next
-	batchBytes int64                // approximate size of the outboards (hash trees) of these files
-	recorded   int
-
-	run  runKind
-	diff *recordDiff // nil unless the job may still keep the key of the previous share
+	run runKind
 	// listings are the listings and attributes that the job has made. Until they are recorded, only this keeps them on the disk.
 	listings []*listing.File
 
@@ -168,7 +162,8 @@ type addJob struct {
 	links    map[string]string // see disk.Walker.Links
 	repeated linkedFiles
 
-	warner warner
+	warner   warner
+	recorder recorder
 }
 
 // newJob returns a job for one run of t.
@@ -233,6 +228,7 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 		defer a.backup.Close()
 	}
 
+	a.buildParts()
 	if a.limits != nil {
 		return a.publishChangedFiles(ctx, s)
 	}
@@ -324,10 +320,11 @@ func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.Fil
 	switch {
 	case !a.isDir: // a single file needs no key yet, because it is recorded together with its share
 	case a.run == runRevise && a.owner.IsZero() && old.Kind == names.KindDir:
-		a.diff, err = newRecordDiff(a.adder.Catalog, old.Key)
-		defer a.diff.stop()
+		var stop func()
+		stop, err = a.recorder.beginDiff()
+		defer stop()
 	default:
-		a.key, err = a.adder.Catalog.Begin(a.path)
+		err = a.recorder.beginKey()
 	}
 	if err != nil {
 		return report.Share{}, err
@@ -354,7 +351,7 @@ func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.Fil
 		s.Scope.Unlisted = true
 		s.Mirrors = nil // remove the mirrors, because they have the previous content
 	}
-	if err == nil && a.diff != nil {
+	if err == nil && a.recorder.diff != nil {
 		s, err = a.publishDiff(s)
 	} else if err == nil {
 		err = a.publishUnderNewKey(s)
@@ -382,15 +379,15 @@ func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.Fil
 
 func (a *addJob) publishUnderNewKey(s report.Share) error {
 	if a.isDir {
-		if err := a.storeMoreInherited(a.key); err != nil {
+		if err := a.storeMoreInherited(a.recorder.key); err != nil {
 			return err
 		}
 	}
 
-	r := a.describeRecord(s, a.key)
+	r := a.describeRecord(s, a.recorder.key)
 	r.Instead = a.updatedKey
 	r.InsteadSeq = a.seq
-	return a.adder.Publisher.Publish(a.previous, r, a.batch...)
+	return a.adder.Publisher.Publish(a.previous, r, a.recorder.batch...)
 }
 
 func (a *addJob) describeRecord(s report.Share, key catalog.Key) catalog.Record {
@@ -399,10 +396,10 @@ func (a *addJob) describeRecord(s report.Share, key catalog.Key) catalog.Record 
 
 // removeNewKey removes what the job has recorded for a share that it does not publish.
 func (a *addJob) removeNewKey() error {
-	if a.key == 0 {
+	if a.recorder.key == 0 {
 		return nil
 	}
-	return a.adder.Remove(a.key)
+	return a.adder.Remove(a.recorder.key)
 }
 
 // hashContent hashes the file or directory at a.path, and sets the content ID and the size of s.

@@ -68,7 +68,7 @@ func (a *addJob) recordPrivateCopy(ctx context.Context, part *backup.Part) error
 		return err
 	}
 	part.ID = id
-	return a.addToBatch(catalog.HashedFile{Path: part.Copy, Record: catalog.FileRecord{ID: id, Identity: disk.IdentityOf(info)}, Outboard: outboard})
+	return a.recorder.addToBatch(catalog.HashedFile{Path: part.Copy, Record: catalog.FileRecord{ID: id, Identity: disk.IdentityOf(info)}, Outboard: outboard})
 }
 
 // patchListing returns the listing and the attributes of a directory with its patch, if it needs one.

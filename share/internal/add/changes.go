@@ -84,28 +84,27 @@ func (d *recordDiff) keeps(path string) bool {
 	return d.hasPassed(path) && !isUnmatched
 }
 
-// addIfChanged is addToBatch for a job that has a.diff.
-func (a *addJob) addIfChanged(h catalog.HashedFile) error {
-	if isSame, err := a.diff.match(h); isSame || err != nil {
+// addIfChanged is addToBatch for a recorder that has a diff.
+func (r *recorder) addIfChanged(h catalog.HashedFile) error {
+	if isSame, err := r.diff.match(h); isSame || err != nil {
 		return err
 	}
 
-	a.appendToBatch(h)
-	if len(a.batch) < batchMost && a.batchBytes < batchBytes && !a.diff.isFull() {
+	r.appendToBatch(h)
+	if len(r.batch) < batchMost && r.batchBytes < batchBytes && !r.diff.isFull() {
 		return nil
 	}
-	return a.continueUnderNewKey()
+	return r.continueUnderNewKey()
 }
 
-// continueUnderNewKey ends a.diff, and records all files so far under a new key. It returns catalog.ErrReplaced if the previous
+// continueUnderNewKey ends r.diff, and records all files so far under a new key. It returns catalog.ErrReplaced if the previous
 // version has not stayed as it was.
-func (a *addJob) continueUnderNewKey() (err error) {
-	c := a.adder.Catalog
-	old := a.previous
-	diff := a.diff
-	a.diff = nil
-	a.key, err = c.Begin(a.path)
-	if err != nil {
+func (r *recorder) continueUnderNewKey() error {
+	c := r.catalog
+	old := r.previous
+	diff := r.diff
+	r.diff = nil
+	if err := r.beginKey(); err != nil {
 		return err
 	}
 
@@ -121,7 +120,7 @@ func (a *addJob) continueUnderNewKey() (err error) {
 		}
 
 		isListing := f.ID == old.ID || f.ID == old.Attrs
-		if err := a.addToBatch(catalog.HashedFile{Path: f.Path, Record: f.FileRecord, Watched: a.watch != nil && !isListing}); err != nil {
+		if err := r.addToBatch(catalog.HashedFile{Path: f.Path, Record: f.FileRecord, Watched: r.isWatched && !isListing}); err != nil {
 			return err
 		}
 	}
@@ -135,7 +134,7 @@ func (a *addJob) continueUnderNewKey() (err error) {
 
 // findStoredListing returns the previous record of a listing, or of attributes, if f is the same, and the stored file is intact.
 func (a *addJob) findStoredListing(ctx context.Context, f *listing.File) (_ catalog.HashedFile, ok bool) {
-	if a.diff == nil || len(a.batch) > 0 { // then f is hardly the same, and would be hashed twice
+	if !a.recorder.hasSeenNoChange() { // then f is hardly the same, and would be hashed twice
 		return catalog.HashedFile{}, false
 	}
 	id, _, err := f.Hash(ctx)
@@ -161,10 +160,10 @@ func (a *addJob) checkStoredListing(ctx context.Context, id content.ID) (h catal
 	return h, nil
 }
 
-// publishDiff publishes s, for which a.diff has seen all records, and writes no more than it must.
+// publishDiff publishes s, for which a.recorder.diff has seen all records, and writes no more than it must.
 func (a *addJob) publishDiff(s report.Share) (report.Share, error) {
 	old := a.previous
-	if err := a.diff.passRest(); err != nil {
+	if err := a.recorder.diff.passRest(); err != nil {
 		return s, err
 	}
 	mayKeepKey, err := a.mayKeepKey(s)
@@ -173,15 +172,15 @@ func (a *addJob) publishDiff(s report.Share) (report.Share, error) {
 	}
 
 	r := a.describeRecord(s, old.Key)
-	hasSameRecords := len(a.batch)+len(a.diff.unmatched) == 0
+	hasSameRecords := len(a.recorder.batch)+len(a.recorder.diff.unmatched) == 0
 	switch {
 	case mayKeepKey && hasSameRecords && a.updatedKey == 0:
 		return a.republish(s)
-	case mayKeepKey && !a.diff.isFull() && a.adder.Publisher.MayPublishChanges(old, r):
+	case mayKeepKey && !a.recorder.diff.isFull() && a.adder.Publisher.MayPublishChanges(old, r):
 		return s, a.publishChanges(r)
 	}
 
-	if err := a.continueUnderNewKey(); err != nil {
+	if err := a.recorder.continueUnderNewKey(); err != nil {
 		return s, err
 	}
 	return s, a.publishUnderNewKey(s)
@@ -191,7 +190,7 @@ func (a *addJob) publishChanges(r catalog.Record) error {
 	if err := a.storeMoreInherited(r.Key); err != nil {
 		return err
 	}
-	if err := a.adder.Publisher.PublishChanges(a.previous, r, a.batch, slices.Sorted(maps.Keys(a.diff.unmatched))); err != nil {
+	if err := a.adder.Publisher.PublishChanges(a.previous, r, a.recorder.batch, slices.Sorted(maps.Keys(a.recorder.diff.unmatched))); err != nil {
 		return err
 	}
 

@@ -177,14 +177,14 @@ func (a *addJob) hashQueuedEntries(ctx context.Context, root *os.Root, jobs <-ch
 // storeListing stores a listing, or attributes, and records it with the next batch.
 func (a *addJob) storeListing(ctx context.Context, f *listing.File) (content.ID, error) {
 	if h, ok := a.findStoredListing(ctx, f); ok {
-		return h.Record.ID, a.addToBatch(h)
+		return h.Record.ID, a.recorder.addToBatch(h)
 	}
 
 	h, err := f.Keep(ctx)
 	if err != nil {
 		return content.ID{}, err
 	}
-	return h.Record.ID, a.addToBatch(h)
+	return h.Record.ID, a.recorder.addToBatch(h)
 }
 
 // hashEntry returns the record of one file of the directory. If the catalog has a record of the unchanged
@@ -410,7 +410,7 @@ func (a *addJob) writeAndRecordFile(s *report.Share, list, attrs *listing.File, 
 		a.progress.File(string(e.Path))
 
 		if h.Path != "" {
-			if err := a.addToBatch(h); err != nil {
+			if err := a.recorder.addToBatch(h); err != nil {
 				return err
 			}
 		}

@@ -31,7 +31,7 @@ func (a *addJob) hashSingleFile(ctx context.Context, s *report.Share, info fs.Fi
 		if ok {
 			a.progress.Add(now.Size)
 			setFileVersion(s, h.Record, info)
-			return a.addToBatch(h)
+			return a.recorder.addToBatch(h)
 		}
 	}
 
@@ -48,7 +48,7 @@ func (a *addJob) hashSingleFile(ctx context.Context, s *report.Share, info fs.Fi
 		}
 		if h, ok := a.keepVersionBeforeGrowth(ctx, a.path, now); ok {
 			setFileVersion(s, h.Record, info)
-			return a.addToBatch(h)
+			return a.recorder.addToBatch(h)
 		}
 		if err := a.checkRestriction(a.path, now, nil); err != nil {
 			return err
@@ -65,7 +65,7 @@ func (a *addJob) hashSingleFile(ctx context.Context, s *report.Share, info fs.Fi
 	}
 
 	setFileVersion(s, h.Record, info)
-	return a.addToBatch(h)
+	return a.recorder.addToBatch(h)
 }
 
 // setFileVersion sets the content ID, the size and the time of a share that is a single file.
@@ -329,46 +329,6 @@ func samplesStillMatch(r io.ReaderAt, id content.ID, size int64, o *content.Outb
 		}
 	}
 	return true
-}
-
-// A batch grows with the number of files that the job has recorded. The index by content ID has a random
-// order, so in a large catalog a small batch writes nearly as many pages as a large one.
-const (
-	batchPart  = 4     // a batch has a quarter as many files as the job has recorded before
-	batchMost  = 8_000 // maximum number of files in a batch, because it is kept in memory
-	batchBytes = 8 << 20
-)
-
-func (a *addJob) addToBatch(h catalog.HashedFile) error {
-	a.finishing.noteRecord(h)
-	if a.run == runCompare {
-		return nil // the existing records stay
-	}
-	if a.diff != nil {
-		return a.addIfChanged(h)
-	}
-
-	a.appendToBatch(h)
-	filesMax := min(max(catalog.BatchMax, a.recorded/batchPart), batchMost)
-	hasRoom := len(a.batch) < filesMax && a.batchBytes < batchBytes
-	if a.limits != nil || hasRoom {
-		return nil
-	}
-	return a.flushBatch()
-}
-
-func (a *addJob) appendToBatch(h catalog.HashedFile) {
-	a.batch = append(a.batch, h)
-	a.batchBytes += 32 * content.GroupCount(h.Record.Identity.Size) // size of the outboard
-}
-
-func (a *addJob) flushBatch() error {
-	err := a.adder.Catalog.PutFiles(a.key, a.batch)
-	a.recorded += len(a.batch)
-	clear(a.batch) // frees the memory of the hash trees
-	a.batch = a.batch[:0]
-	a.batchBytes = 0
-	return err
 }
 
 // restlessPerScan limits the files that a scan reads twice. If more have changed, somebody has copied a folder.

@@ -120,11 +120,6 @@ func (a *addJob) keepPreviousLinks(l disk.UnreadableEntry) {
 // linkedFiles finds the entries of a walk that are the same file as an earlier one.
 type linkedFiles struct {
 	firstAlias map[string]string // for the walk: the first path with links that has led to a file, by its real path
-
-	// For the goroutine that writes the listing.
-	inBatch map[string]catalog.FileRecord // the first records of addJob.batch, by path
-	indexed int                           // their number
-	batchAt int                           // addJob.recorded when inBatch was made
 }
 
 // listEarlierPaths returns the local paths under which the walk may have visited the file of e already.
@@ -154,7 +149,7 @@ func (f *linkedFiles) listEarlierPaths(e disk.WalkEntry) (earlier []string) {
 func (a *addJob) hashRepeatedFile(ctx context.Context, files *treeOpener, j treeJob) (catalog.HashedFile, error) {
 	now := disk.IdentityOf(j.entry.Info)
 	for _, local := range j.earlier {
-		record, ok, err := a.findNewRecord(filepath.Join(a.path, filepath.FromSlash(local)))
+		record, ok, err := a.recorder.findNewRecord(filepath.Join(a.path, filepath.FromSlash(local)))
 		if err != nil {
 			return catalog.HashedFile{}, err
 		}
@@ -182,27 +177,4 @@ func (a *addJob) checkRepeatedFile(h *catalog.HashedFile, now disk.Identity) err
 		return err
 	}
 	return a.checkRestriction(h.Path, now, h)
-}
-
-// findNewRecord returns what this job has recorded for a path.
-func (a *addJob) findNewRecord(path string) (catalog.FileRecord, bool, error) {
-	f := &a.repeated
-	if f.inBatch == nil || f.batchAt != a.recorded {
-		f.inBatch = map[string]catalog.FileRecord{}
-		f.indexed = 0
-		f.batchAt = a.recorded
-	}
-	for _, h := range a.batch[f.indexed:] {
-		f.inBatch[h.Path] = h.Record
-	}
-	f.indexed = len(a.batch)
-
-	record, ok := f.inBatch[path]
-	switch {
-	case !ok && a.diff != nil && a.diff.keeps(path):
-		return a.adder.Catalog.File(a.previous.Key, path)
-	case ok || a.recorded == 0:
-		return record, ok, nil
-	}
-	return a.adder.Catalog.File(a.key, path)
 }

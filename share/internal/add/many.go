@@ -236,9 +236,11 @@ func (a *addJob) hashNewSmallFile(ctx context.Context) *catalog.NewFile {
 	if err != nil || info.IsDir() || info.Size() > manyBytes/2 {
 		return nil
 	}
+
+	a.buildParts()
 	a.progress.Expect(info.Size())
-	if err := a.hashSingleFile(ctx, &s, info); err != nil || len(a.batch) != 1 || len(a.listUnfinished()) > 0 {
+	if err := a.hashSingleFile(ctx, &s, info); err != nil || len(a.recorder.batch) != 1 || len(a.listUnfinished()) > 0 {
 		return nil
 	}
-	return &catalog.NewFile{Record: catalog.Record{Share: s}, File: a.batch[0]}
+	return &catalog.NewFile{Record: catalog.Record{Share: s}, File: a.recorder.batch[0]}
 }

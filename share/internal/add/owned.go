@@ -173,7 +173,7 @@ func (ad *Adder) publishCopy(from catalog.Record, s report.Share, lists []catalo
 		return errors.Join(err, ad.Remove(r.Key))
 	}
 
-	a := &addJob{adder: ad, key: r.Key, batch: lists}
+	records := recorder{catalog: ad.Catalog, key: r.Key, batch: lists}
 	for f, err := range ad.Catalog.FilesOfShare(from.Key) {
 		isNeeded := f.ID == s.ID || f.ID == s.Attrs
 		if local, isEntry := strings.CutPrefix(f.Path, s.Path+string(filepath.Separator)); isEntry {
@@ -181,13 +181,13 @@ func (ad *Adder) publishCopy(from catalog.Record, s report.Share, lists []catalo
 			isNeeded = isNeeded || drops == nil || !drops(p, false)
 		}
 		if err == nil && isNeeded {
-			err = a.addToBatch(catalog.HashedFile{Path: f.Path, Record: f.FileRecord})
+			err = records.addToBatch(catalog.HashedFile{Path: f.Path, Record: f.FileRecord})
 		}
 		if err != nil {
 			return errors.Join(err, ad.Remove(r.Key))
 		}
 	}
-	if err := ad.Publisher.Publish(replaced, r, a.batch...); err != nil {
+	if err := ad.Publisher.Publish(replaced, r, records.batch...); err != nil {
 		return errors.Join(err, ad.Remove(r.Key))
 	}
 	return nil

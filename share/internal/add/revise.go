@@ -187,7 +187,7 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 	if s.ID == old.ID && s.Attrs == old.Attrs {
 		a.unchanged = true
 		r.InsteadSeq = old.Seq
-		_, err := a.adder.Catalog.Revise(r, a.batch, gone)
+		_, err := a.adder.Catalog.Revise(r, a.recorder.batch, gone)
 		return old.Share, err
 	}
 	if err := a.storeMoreInherited(old.Key); err != nil {
@@ -202,7 +202,7 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 	r.Added = time.Now().UTC().Truncate(time.Second)
 	r.Watch = a.watch
 	r.WasOpen = false // the new files may come from a closed network
-	return r.Share, a.adder.Publisher.Revise(old, r, a.batch, gone)
+	return r.Share, a.adder.Publisher.Revise(old, r, a.recorder.batch, gone)
 }
 
 // scanFiles is like Scan, but visits only the given files of the share r.
