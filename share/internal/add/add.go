@@ -127,8 +127,7 @@ type addJob struct {
 	// mayMeetRenamed is true if some restricted entry may have another name by now; see carryOverRestriction.
 	mayMeetRenamed bool
 
-	own      []disk.Identity // files and directories in this peer's data directories
-	previous catalog.Record  // the share to replace; its Key is 0 if there is none
+	previous catalog.Record // the share to replace; its Key is 0 if there is none
 	// known has the records of path that were read just before a run that only compares. Otherwise it is nil.
 	known      *catalog.PathRecords
 	window     *recordWindow // for the files of previous during a walk of all of them; otherwise nil
@@ -164,6 +163,7 @@ type addJob struct {
 
 	warner   warner
 	recorder recorder
+	home     dataDirGuard
 }
 
 // newJob returns a job for one run of t.
@@ -183,10 +183,11 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 		a.watch = &catalog.WatchRecord{Scanned: time.Now().UnixNano()}
 	}
 
-	s, info, err := a.checkAndDescribeShare()
+	s, info, home, err := a.adder.checkAndDescribeShare(&a.task)
 	if err != nil {
 		return report.Share{}, err
 	}
+	a.home = home
 	if err := a.loadAndCheckPreviousShare(info); err != nil {
 		return report.Share{}, err
 	}
@@ -240,46 +241,46 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 
 // checkAndDescribeShare returns the share without its content ID and size. It returns an error if the path can't be
 // shared.
-func (a *addJob) checkAndDescribeShare() (s report.Share, info fs.FileInfo, err error) {
+func (ad *Adder) checkAndDescribeShare(t *task) (s report.Share, info fs.FileInfo, home dataDirGuard, err error) {
 	s = report.Share{
-		Path:     a.path,
-		Owner:    a.owner,
+		Path:     t.path,
+		Owner:    t.owner,
 		Kind:     names.KindFile,
 		Files:    1,
 		State:    report.StateShared,
-		Scope:    a.options.Scope,
+		Scope:    t.options.Scope,
 		Added:    time.Now().UTC().Truncate(time.Second),
-		Mirrors:  a.options.Mirrors,
-		Watched:  a.options.Watch,
-		HeldBack: a.options.HeldBack,
-		Term:     a.options.Term,
-		Area:     a.options.Area,
+		Mirrors:  t.options.Mirrors,
+		Watched:  t.options.Watch,
+		HeldBack: t.options.HeldBack,
+		Term:     t.options.Term,
+		Area:     t.options.Area,
 	}
-	s.Area = a.adder.Access.Terms.Now().SettleArea(s)
+	s.Area = ad.Access.Terms.Now().SettleArea(s)
 
-	s.Name, err = names.ParseName(cmp.Or(a.options.Name, filepath.Base(a.path)))
+	s.Name, err = names.ParseName(cmp.Or(t.options.Name, filepath.Base(t.path)))
 	if err != nil {
-		return s, nil, err
+		return s, nil, home, err
 	}
-	s.Note, err = manifest.ParseNote(a.options.Note)
+	s.Note, err = manifest.ParseNote(t.options.Note)
 	if err != nil {
-		return s, nil, err
+		return s, nil, home, err
 	}
 
 	lstat := disk.Lstat
-	if a.options.Lstat != nil {
-		lstat = a.options.Lstat
+	if t.options.Lstat != nil {
+		lstat = t.options.Lstat
 	}
-	info, err = lstat(a.path)
+	info, err = lstat(t.path)
 	plain := err == nil && osfile.IsRegular(info)
 	if !plain {
-		info, err = disk.Stat(a.path)
+		info, err = disk.Stat(t.path)
 		if err != nil {
-			return s, nil, err
+			return s, nil, home, err
 		}
 	}
 	if !info.IsDir() && !osfile.IsRegular(info) {
-		return s, nil, fmt.Errorf("it is %s: %w", disk.DescribeMode(info.Mode()), report.ErrNotShareable)
+		return s, nil, home, fmt.Errorf("it is %s: %w", disk.DescribeMode(info.Mode()), report.ErrNotShareable)
 	}
 
 	if info.IsDir() {
@@ -289,10 +290,11 @@ func (a *addJob) checkAndDescribeShare() (s report.Share, info fs.FileInfo, err 
 	s.Private = disk.IsPrivateFile(info)
 	s.Executable = disk.IsExecutableFile(info)
 
-	if err := names.CheckMirrors(s.Kind, a.options.Mirrors); err != nil {
-		return s, nil, err
+	if err := names.CheckMirrors(s.Kind, t.options.Mirrors); err != nil {
+		return s, nil, home, err
 	}
-	return s, info, a.refuseDataDir(plain)
+	home, err = ad.dataDirs.refuseDataDir(t.path, plain)
+	return s, info, home, err
 }
 
 func (a *addJob) loadAndCheckPreviousShare(info fs.FileInfo) (err error) {

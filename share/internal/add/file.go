@@ -23,7 +23,7 @@ import (
 // the file.
 func (a *addJob) hashSingleFile(ctx context.Context, s *report.Share, info fs.FileInfo) error {
 	// For a settable identity, hashWithRetries also compares a part of the data.
-	if now := disk.IdentityOf(info); !now.Settable() && !a.isInDataDir(now) {
+	if now := disk.IdentityOf(info); !now.Settable() && !a.home.isInDataDir(now) {
 		h, ok, err := a.findUnchangedRecord(a.path, now)
 		if err != nil {
 			return err
@@ -196,7 +196,7 @@ func (a *addJob) openAndHashFile(ctx context.Context, path string, parallel bool
 	defer f.Close()
 
 	before := disk.IdentityOf(info)
-	if a.isInDataDir(disk.AddNumber(before, f)) {
+	if a.home.isInDataDir(disk.AddNumber(before, f)) {
 		return catalog.HashedFile{}, fmt.Errorf("it is in a p2pshare data directory: %w", report.ErrNotShareable)
 	}
 

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
@@ -23,37 +24,52 @@ type ownFiles struct {
 	till    time.Time
 }
 
-// refuseDataDir follows symbolic links in a.path, and returns ErrNotShareable if the result is in a data directory. regularFile
-// is true if a.path itself is a regular file, and not a link to one.
-func (a *addJob) refuseDataDir(regularFile bool) error {
-	known := a.adder.own.Load()
+// dataDirs keeps this peer's data directories out of all shares. It owns the cache of their files, and is safe for concurrent use.
+type dataDirs struct {
+	paths       []string
+	home        disk.Identity          // of the first path
+	isTemporary func(path string) bool // true for a path in them that may be shared nevertheless
+
+	own atomic.Pointer[ownFiles]
+}
+
+// dataDirGuard recognises the files of the data directories for one job. The zero value recognises none.
+type dataDirGuard struct {
+	dirs *dataDirs
+	own  []disk.Identity // files and directories in this peer's data directories
+}
+
+// refuseDataDir follows symbolic links in path, and returns ErrNotShareable if the result is in a data directory. regularFile
+// is true if path itself is a regular file, and not a link to one. The guard is for the files that a job finds at path.
+func (d *dataDirs) refuseDataDir(path string, regularFile bool) (dataDirGuard, error) {
+	known := d.own.Load()
 	if known == nil || time.Now().After(known.till) {
-		files, err := a.adder.dataDirIdentities()
+		files, err := d.dataDirIdentities()
 		if err != nil {
-			return err
+			return dataDirGuard{}, err
 		}
 		known = &ownFiles{files: files, till: time.Now().Add(ownFor)}
 	}
-	a.own = known.files
-	dir := filepath.Dir(a.path)
+	guard := dataDirGuard{dirs: d, own: known.files}
+	dir := filepath.Dir(path)
 	if regularFile && known.outside == dir {
-		return nil // dir is known to be outside the data directory; openAndHashFile still refuses a hard link to a file inside it
+		return guard, nil // dir is known to be outside the data directory; openAndHashFile still refuses a hard link to a file inside it
 	}
-	inside, err := disk.InsideHome(a.path, a.isInDataDir)
-	if err == nil && inside && !a.adder.Files.IsTemporary(a.path) {
+	inside, err := disk.InsideHome(path, guard.isInDataDir)
+	if err == nil && inside && !d.isTemporary(path) {
 		err = fmt.Errorf("it is in a p2pshare data directory: %w", report.ErrNotShareable)
 	}
 	if err == nil && regularFile {
 		known = &ownFiles{known.files, dir, known.till}
 	}
-	a.adder.own.Store(known)
-	return err
+	d.own.Store(known)
+	return guard, err
 }
 
 // dataDirIdentities returns the identities of this peer's data directories and of their entries.
-func (ad *Adder) dataDirIdentities() ([]disk.Identity, error) {
-	own := []disk.Identity{ad.Home}
-	for _, dir := range ad.Dirs {
+func (d *dataDirs) dataDirIdentities() ([]disk.Identity, error) {
+	own := []disk.Identity{d.home}
+	for _, dir := range d.paths {
 		if dir == "" {
 			continue
 		}
@@ -76,10 +92,10 @@ func (ad *Adder) dataDirIdentities() ([]disk.Identity, error) {
 
 // isInDataDir reports whether an existing file is in this peer's data directory. It reads the data directory again
 // to be sure, because a new file may have the inode number of a deleted one.
-func (a *addJob) isInDataDir(id disk.Identity) bool {
-	if !slices.ContainsFunc(a.own, id.SameFile) {
+func (g dataDirGuard) isInDataDir(id disk.Identity) bool {
+	if !slices.ContainsFunc(g.own, id.SameFile) {
 		return false
 	}
-	files, err := a.adder.dataDirIdentities()
+	files, err := g.dirs.dataDirIdentities()
 	return err != nil || slices.ContainsFunc(files, id.SameFile)
 }

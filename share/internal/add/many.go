@@ -213,13 +213,13 @@ func (a *addJob) isUnchanged(k *catalog.PathRecords) bool {
 	if a.checkRequest() != nil {
 		return false
 	}
-	s, info, err := a.checkAndDescribeShare()
+	s, info, home, err := a.adder.checkAndDescribeShare(&a.task)
 	if err != nil || s.Kind != names.KindFile || s.Name != k.Share.Name {
 		return false
 	}
 	now := disk.IdentityOf(info)
 	h, ok, err := a.findUnchangedRecord(a.path, now)
-	if err != nil || !ok || now.Settable() || a.isInDataDir(now) {
+	if err != nil || !ok || now.Settable() || home.isInDataDir(now) {
 		return false
 	}
 	setFileVersion(&s, h.Record, info)
@@ -232,11 +232,12 @@ func (a *addJob) hashNewSmallFile(ctx context.Context) *catalog.NewFile {
 	if a.checkRequest() != nil {
 		return nil
 	}
-	s, info, err := a.checkAndDescribeShare()
+	s, info, home, err := a.adder.checkAndDescribeShare(&a.task)
 	if err != nil || info.IsDir() || info.Size() > manyBytes/2 {
 		return nil
 	}
 
+	a.home = home
 	a.buildParts()
 	a.progress.Expect(info.Size())
 	if err := a.hashSingleFile(ctx, &s, info); err != nil || len(a.recorder.batch) != 1 || len(a.listUnfinished()) > 0 {

@@ -20,13 +20,14 @@ func (ad *Adder) Measure(ctx context.Context, q Request, visit func(disk.WalkEnt
 	if err != nil {
 		return report.Share{}, err
 	}
-	s, info, err := a.checkAndDescribeShare()
+	s, info, home, err := a.adder.checkAndDescribeShare(&a.task)
 	if err != nil || s.Kind == names.KindFile {
 		if err == nil {
 			s.Size = info.Size()
 		}
 		return s, err
 	}
+	a.home = home
 	if err := a.loadExclusions(); err != nil {
 		return s, err
 	}
@@ -101,7 +102,7 @@ func (a *addJob) newWalker(root *os.Root) (*disk.Walker, error) {
 	w := &disk.Walker{
 		Root: root, Hidden: a.options.Hidden, Exclude: excluded,
 		Skip: func(local string, id disk.Identity, dir bool) bool {
-			return a.isInDataDir(id) || (dir && node.IsHome(filepath.Join(a.path, filepath.FromSlash(local))))
+			return a.home.isInDataDir(id) || (dir && node.IsHome(filepath.Join(a.path, filepath.FromSlash(local))))
 		},
 	}
 	w.Inherited = a.rules.ForWalk(&a.findings)
