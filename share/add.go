@@ -205,7 +205,7 @@ func (l *Library) FindRestriction(path string, inherited bool) (scope Scope, fou
 
 // FindExcluded returns the patterns with which the user shares the absolute path, also if that share was removed or has expired.
 func (l *Library) FindExcluded(path string) []string {
-	e, _ := l.adder.FindOwnExclusion(path) // Add fails as well if the catalog can't be read
+	e, _ := add.FindOwnExclusion(l.catalog, path) // Add fails as well if the catalog can't be read
 	return e.Patterns
 }
 

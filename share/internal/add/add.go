@@ -120,7 +120,6 @@ type addJob struct {
 	task
 	progress *report.Meter
 	pinning
-	exclusions
 	isDir bool
 	// lifted is the restriction of the directory itself, which the user replaces by naming it; nil: there is none.
 	lifted *report.Scope
@@ -164,6 +163,7 @@ type addJob struct {
 	warner   warner
 	recorder recorder
 	home     dataDirGuard
+	filter   filter
 }
 
 // newJob returns a job for one run of t.
@@ -381,7 +381,7 @@ func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.Fil
 
 func (a *addJob) publishUnderNewKey(s report.Share) error {
 	if a.isDir {
-		if err := a.storeMoreInherited(a.recorder.key); err != nil {
+		if err := a.filter.storeMoreInherited(a.recorder.key); err != nil {
 			return err
 		}
 	}
@@ -431,7 +431,7 @@ func (a *addJob) keepPreviousShare(s report.Share) (report.Share, error) {
 	a.progress.Flush()
 
 	old := a.previous
-	if err := a.storeMoreInherited(old.Key); err != nil {
+	if err := a.filter.storeMoreInherited(old.Key); err != nil {
 		return report.Share{}, err
 	}
 

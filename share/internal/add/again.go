@@ -66,7 +66,7 @@ func (a *addJob) mayKeepKey(s report.Share) (bool, error) {
 // republish publishes s, which has the same files and records as the previous share.
 func (a *addJob) republish(s report.Share) (report.Share, error) {
 	old := a.previous
-	if err := a.storeMoreInherited(old.Key); err != nil {
+	if err := a.filter.storeMoreInherited(old.Key); err != nil {
 		return s, err
 	}
 

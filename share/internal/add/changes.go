@@ -187,7 +187,7 @@ func (a *addJob) publishDiff(s report.Share) (report.Share, error) {
 }
 
 func (a *addJob) publishChanges(r catalog.Record) error {
-	if err := a.storeMoreInherited(r.Key); err != nil {
+	if err := a.filter.storeMoreInherited(r.Key); err != nil {
 		return err
 	}
 	if err := a.adder.Publisher.PublishChanges(a.previous, r, a.recorder.batch, slices.Sorted(maps.Keys(a.recorder.diff.unmatched))); err != nil {

@@ -274,7 +274,7 @@ func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, queue *
 		}
 	}()
 
-	w, err := a.newWalker(root)
+	w, err := a.filter.newWalker(root)
 	if err != nil {
 		return err
 	}
@@ -294,7 +294,7 @@ func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, queue *
 	w.Meant = a.checkSubdirectory
 	if a.run != runCompare && a.previous.Own && a.owner.IsZero() {
 		w.Omitted = func(local string) {
-			a.hasTakenOut = a.hasTakenOut || a.adder.hasPath(a.previous.Key, filepath.Join(a.path, filepath.FromSlash(local)))
+			a.hasTakenOut = a.hasTakenOut || hasPath(a.adder.Catalog, a.previous.Key, filepath.Join(a.path, filepath.FromSlash(local)))
 		}
 	}
 

@@ -2,59 +2,97 @@ package add
 
 import (
 	"cmp"
+	"context"
 	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
 
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/internal/shares/inuse"
+	"github.com/p2pshare/p2pshare/share/internal/store/access"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/exclusion"
+	"github.com/p2pshare/p2pshare/share/internal/store/listing"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // This file connects a job with package exclusion, which decides what stays out of its directory.
 
-// exclusions is the part of a job that loadExclusions sets.
-type exclusions struct {
+// filter leaves entries out of the walks of one directory by their names and places. It owns the rules of exclusion for that
+// directory, and what the walks have found with them.
+type filter struct {
+	catalog *catalog.Catalog
+	terms   *access.Terms
+	home    dataDirGuard
+
+	path      string
+	movedFrom string
+	owner     report.Owner
+	hidden    bool // true: hidden entries are included
+	exclude   []string
+	only      *listing.PathSet // see Request
+	isUpdate  bool
+	isWatched bool
+
 	rules    exclusion.Rules
 	places   []catalog.Place // of the job's own patterns
 	findings exclusion.Findings
 }
 
-// loadExclusions needs a.previous.
-func (a *addJob) loadExclusions() (err error) {
-	q := exclusion.Query{Dir: a.path, IsShare: a.owner.IsZero() || a.owner.Kind == report.OwnerLink, HasEnded: a.adder.Access.Terms.Now().HasEnded}
-	isNewShare := a.owner.IsZero() && a.updatedKey == 0
+// newFilter returns a filter that knows no rules of other shares yet.
+func (ad *Adder) newFilter(t *task, home dataDirGuard) filter {
+	return filter{
+		catalog:   ad.Catalog,
+		terms:     ad.Access.Terms,
+		home:      home,
+		path:      t.path,
+		movedFrom: t.options.MovedFrom,
+		owner:     t.owner,
+		hidden:    t.options.Hidden,
+		exclude:   t.options.Exclude,
+		only:      t.only,
+		isUpdate:  t.updatedKey != 0,
+		isWatched: t.options.Watch,
+	}
+}
+
+// loadExclusions finds the rules for the version that follows previous.
+func (f *filter) loadExclusions(previous catalog.Record) (err error) {
+	q := exclusion.Query{Dir: f.path, IsShare: f.owner.IsZero() || f.owner.Kind == report.OwnerLink, HasEnded: f.terms.Now().HasEnded}
+	isNewShare := f.owner.IsZero() && !f.isUpdate
 	if !isNewShare {
-		q.Kept, err = a.adder.loadInherited(a.previous)
+		q.Kept, err = loadInherited(f.catalog, previous)
 		if err != nil {
 			return err
 		}
 	}
 
-	isComparison := !a.owner.IsZero() && a.updatedKey != 0 // it asks whether the user has changed a file, not a rule
+	isComparison := !f.owner.IsZero() && f.isUpdate // it asks whether the user has changed a file, not a rule
 	if isComparison {
-		a.rules = exclusion.Restore(a.adder.Catalog, a.path, q.Kept)
+		f.rules = exclusion.Restore(f.catalog, f.path, q.Kept)
 		return nil
 	}
 
-	if a.owner.IsZero() {
-		earlier, err := a.adder.FindOwnExclusion(cmp.Or(a.options.MovedFrom, a.path))
+	if f.owner.IsZero() {
+		earlier, err := FindOwnExclusion(f.catalog, cmp.Or(f.movedFrom, f.path))
 		if err != nil {
 			return err
 		}
-		q.Own = &catalog.Exclusion{Dir: a.path, Patterns: a.options.Exclude, Places: earlier.Places}
-		a.places = exclusion.UpdatePlaces(*q.Own)
-		q.Own.Places = a.places
+		q.Own = &catalog.Exclusion{Dir: f.path, Patterns: f.exclude, Places: earlier.Places}
+		f.places = exclusion.UpdatePlaces(*q.Own)
+		q.Own.Places = f.places
 	}
-	a.rules, err = exclusion.Find(a.adder.Catalog, q)
+	f.rules, err = exclusion.Find(f.catalog, q)
 	return err
 }
 
 // loadInherited returns the exclusions of other shares under which r was made.
-func (ad *Adder) loadInherited(r catalog.Record) ([]catalog.Exclusion, error) {
-	more, err := ad.Catalog.MoreInherited(r.Key)
+func loadInherited(c *catalog.Catalog, r catalog.Record) ([]catalog.Exclusion, error) {
+	more, err := c.MoreInherited(r.Key)
 	return slices.Concat(listInheritedInRecord(r), more), err
 }
 
@@ -66,10 +104,10 @@ func listInheritedInRecord(r catalog.Record) []catalog.Exclusion {
 }
 
 // FindOwnExclusion returns what the shares of the place dir exclude, or what its last ones have excluded.
-func (ad *Adder) FindOwnExclusion(dir string) (catalog.Exclusion, error) {
+func FindOwnExclusion(c *catalog.Catalog, dir string) (catalog.Exclusion, error) {
 	var present, ended []catalog.Exclusion
-	for _, spelled := range ad.Catalog.ListSpellings(dir) {
-		r, _, err := ad.Catalog.ByPath(spelled)
+	for _, spelled := range c.ListSpellings(dir) {
+		r, _, err := c.ByPath(spelled)
 		if err != nil {
 			return catalog.Exclusion{}, err
 		}
@@ -78,7 +116,7 @@ func (ad *Adder) FindOwnExclusion(dir string) (catalog.Exclusion, error) {
 			continue
 		}
 
-		e, _ := ad.Catalog.LastExclusionUnder(spelled) // a damaged record counts as none
+		e, _ := c.LastExclusionUnder(spelled) // a damaged record counts as none
 		ended = append(ended, e)
 	}
 
@@ -105,7 +143,7 @@ func (a *addJob) rememberOwnExclusion() {
 	switch {
 	case !a.isDir:
 	case len(a.options.Exclude) > 0:
-		err = c.RememberExclusion(a.describeOwnExclusion())
+		err = c.RememberExclusion(a.filter.describeOwnExclusion())
 	default:
 		err = c.ForgetExclusion(a.path)
 	}
@@ -115,8 +153,8 @@ func (a *addJob) rememberOwnExclusion() {
 	}
 }
 
-func (a *addJob) describeOwnExclusion() catalog.Exclusion {
-	return exclusion.WithMark(catalog.Exclusion{Dir: a.path, Patterns: a.options.Exclude, Places: a.places})
+func (f *filter) describeOwnExclusion() catalog.Exclusion {
+	return exclusion.WithMark(catalog.Exclusion{Dir: f.path, Patterns: f.exclude, Places: f.places})
 }
 
 // hasRecordedWalk reports whether recordWalk would leave how as it is.
@@ -131,27 +169,27 @@ func (a *addJob) hasRecordedWalk(how *catalog.HowAdded) bool {
 
 // recordWalk stores the exclusions that the job has applied, and the links that it has found.
 func (a *addJob) recordWalk(how *catalog.HowAdded) {
-	how.Places = a.places
-	how.Inherited, _ = a.splitInherited()
+	how.Places = a.filter.places
+	how.Inherited, _ = a.filter.splitInherited()
 	how.Links = a.listLinksToRecord()
 }
 
 // splitInherited returns the applied exclusions for the record itself, and those for Catalog.SetMoreInherited.
-func (a *addJob) splitInherited() (first, more []catalog.Exclusion) {
-	all := a.rules.ListInherited()
+func (f *filter) splitInherited() (first, more []catalog.Exclusion) {
+	all := f.rules.ListInherited()
 	count := min(len(all), catalog.InheritedInRecord)
 	return all[:count], all[count:]
 }
 
 // storeMoreInherited must be called before the result of recordWalk is stored under a key.
-func (a *addJob) storeMoreInherited(key catalog.Key) error {
-	_, more := a.splitInherited()
-	return a.adder.Catalog.SetMoreInherited(key, more)
+func (f *filter) storeMoreInherited(key catalog.Key) error {
+	_, more := f.splitInherited()
+	return f.catalog.SetMoreInherited(key, more)
 }
 
 // warnOfFindings is called after a complete walk.
 func (a *addJob) warnOfFindings() {
-	for _, m := range a.findings.Describe() {
+	for _, m := range a.filter.findings.Describe() {
 		a.warner.warn(m)
 	}
 }
@@ -168,5 +206,75 @@ func (a *addJob) notePrivateDownload(path string, r catalog.Restriction) {
 
 	info, err := os.Stat(path)
 	local := strings.TrimPrefix(strings.TrimPrefix(path, a.path), string(filepath.Separator))
-	a.findings.NotePrivateDownload(filepath.ToSlash(local), err == nil && info.IsDir())
+	a.filter.findings.NotePrivateDownload(filepath.ToSlash(local), err == nil && info.IsDir())
+}
+
+// walkQuietly walks the directory of the job, and ignores its problems. prepare sets the functions of the walker that the caller needs.
+func (f *filter) walkQuietly(ctx context.Context, prepare func(*disk.Walker)) error {
+	root, err := os.OpenRoot(f.path)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+
+	w, err := f.newWalker(root)
+	if err != nil {
+		return err
+	}
+	w.Problem = func(report.Problem) {}
+	w.Visit = func(disk.WalkEntry) error { return nil }
+
+	prepare(w)
+	return w.Walk(ctx)
+}
+
+// newWalker returns a Walker for the entries of the directory at f.path that are shared. The caller sets the
+// other fields.
+func (f *filter) newWalker(root *os.Root) (*disk.Walker, error) {
+	excluded, err := disk.ReadPatterns(f.exclude)
+	w := &disk.Walker{
+		Root: root, Hidden: f.hidden, Exclude: excluded,
+		Skip: func(local string, id disk.Identity, dir bool) bool {
+			return f.home.isInDataDir(id) || (dir && node.IsHome(filepath.Join(f.path, filepath.FromSlash(local))))
+		},
+	}
+	w.Inherited = f.rules.ForWalk(&f.findings)
+	if f.owner.Kind != report.OwnerPin { // a pin must keep what its links show
+		w.LinkToHidden = f.findings.NoteLinkToHidden
+	}
+	if f.only != nil {
+		w.Includes = f.only.Has
+	}
+	if f.isWatched {
+		w.IsTransient = func(local string, problem func(report.Problem)) bool {
+			return disk.IsTemporaryName(local) || visitDatabaseLog(root, local, problem)
+		}
+	}
+	return w, err
+}
+
+// visitDatabaseLog reports whether a file is a log of SQLite. A watched share leaves those out, because a follower would get a log
+// and a database of different moments. A log with changes that the database lacks is a problem.
+func visitDatabaseLog(root *os.Root, local string, problem func(report.Problem)) bool {
+	if !inuse.IsDatabaseLog(root, local) {
+		return false
+	}
+	if inuse.CheckDatabaseLog(root, local) != nil {
+		why := "it has changes of a database, which are shared when a program closes that database"
+		problem(report.Problem{Path: names.Escape(local), Why: why, Key: "entry.database_log"})
+	}
+	return true
+}
+
+// listExcludedEntries returns the absolute paths of the entries that the record with this key has, and that a walk leaves out now.
+func (f *filter) listExcludedEntries(ctx context.Context, key catalog.Key, visits func(local string) bool) (paths []string, _ error) {
+	err := f.walkQuietly(ctx, func(w *disk.Walker) {
+		w.Visits = visits
+		w.Omitted = func(local string) {
+			if path := filepath.Join(f.path, filepath.FromSlash(local)); hasPath(f.catalog, key, path) {
+				paths = append(paths, path)
+			}
+		}
+	})
+	return paths, err
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/store/access"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/exclusion"
-	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -28,7 +27,7 @@ func (a *addJob) applyExclusionsToOthers(ctx context.Context) {
 		return
 	}
 
-	own := a.describeOwnExclusion()
+	own := a.filter.describeOwnExclusion()
 	around, err := a.adder.Catalog.RecordsAround(a.path)
 	for _, r := range around {
 		isOwn := r.Owner.IsZero() && r.Path == a.path
@@ -48,10 +47,10 @@ func (a *addJob) applyExclusionTo(ctx context.Context, r catalog.Record, own cat
 		return nil
 	}
 	ad := a.adder
-	other := ad.newJobOf(r)
+	other := ad.newFilter(new(newWalkTask(r)), dataDirGuard{})
 	other.rules = exclusion.Only(ad.Catalog, r.Path, own)
 
-	taken, err := other.listExcludedEntries(ctx, ad.selectOverlap(r, own.Dir))
+	taken, err := other.listExcludedEntries(ctx, r.Key, ad.selectOverlap(r, own.Dir))
 	if err != nil {
 		return err
 	}
@@ -113,7 +112,7 @@ func (ad *Adder) selectOverlap(r catalog.Record, dir string) func(local string) 
 }
 
 func (ad *Adder) listMissingFiles(r catalog.Record) (paths []string) {
-	for path := range ad.filesAt(r.Key, r.Path) {
+	for path := range filesAt(ad.Catalog, r.Key, r.Path) {
 		if isMissing(path) {
 			paths = append(paths, path)
 		}
@@ -124,27 +123,4 @@ func (ad *Adder) listMissingFiles(r catalog.Record) (paths []string) {
 func isMissing(path string) bool {
 	_, err := os.Stat(path)
 	return errors.Is(err, os.ErrNotExist)
-}
-
-// newJobOf returns a job that walks the directory of r as the next version of r would.
-func (ad *Adder) newJobOf(r catalog.Record) *addJob {
-	o, _ := OptionsOf(r)
-	a := &addJob{adder: ad, path: r.Path, options: o, previous: r, ownership: ownership{owner: r.Owner}}
-	if r.Owner.IsZero() {
-		a.updatedKey = r.Key
-	}
-	return a
-}
-
-// listExcludedEntries returns the absolute paths of the entries that a.previous has, and that a walk leaves out now.
-func (a *addJob) listExcludedEntries(ctx context.Context, visits func(local string) bool) (paths []string, _ error) {
-	err := a.walkQuietly(ctx, func(w *disk.Walker) {
-		w.Visits = visits
-		w.Omitted = func(local string) {
-			if path := filepath.Join(a.path, filepath.FromSlash(local)); a.adder.hasPath(a.previous.Key, path) {
-				paths = append(paths, path)
-			}
-		}
-	})
-	return paths, err
 }

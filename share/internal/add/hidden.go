@@ -14,11 +14,12 @@ import (
 // gives up after that many entries, and isCut is then true.
 func (ad *Adder) FindHidden(ctx context.Context, q Request, entriesMax int) (found string, isCut bool, _ error) {
 	q.Hidden = true
-	a, err := ad.newOwnedJob(q)
+	t, previous, err := ad.newOwnedTask(q)
 	if err != nil {
 		return "", false, err
 	}
-	if err := a.loadExclusions(); err != nil {
+	f := ad.newFilter(&t, dataDirGuard{})
+	if err := f.loadExclusions(previous); err != nil {
 		return "", false, err
 	}
 
@@ -26,7 +27,7 @@ func (ad *Adder) FindHidden(ctx context.Context, q Request, entriesMax int) (fou
 	defer stop()
 
 	count := 0
-	err = a.walkQuietly(walkCtx, func(w *disk.Walker) {
+	err = f.walkQuietly(walkCtx, func(w *disk.Walker) {
 		w.Inherited.NoteIncluded = func(local string, _ bool) {
 			count++
 			switch {

@@ -18,17 +18,17 @@ import (
 // ListOmitted returns the first entries of the directory of r that its options and ignore files leave out. For a download,
 // which has no options, it also returns the files that r lacks.
 func (ad *Adder) ListOmitted(ctx context.Context, r catalog.Record) ([]string, error) {
-	a := ad.newJobOf(r)
+	f := ad.newFilter(new(newWalkTask(r)), dataDirGuard{})
 	_, hasOptions := OptionsOf(r)
-	a.options.Hidden = a.options.Hidden || !hasOptions
-	applied, err := ad.loadInherited(r)
+	f.hidden = f.hidden || !hasOptions
+	applied, err := loadInherited(ad.Catalog, r)
 	if err != nil {
 		return nil, err
 	}
 	if own, ok := exclusion.OfShare(r); ok {
 		applied = append(applied, own)
 	}
-	a.rules = exclusion.Restore(ad.Catalog, r.Path, applied)
+	f.rules = exclusion.Restore(ad.Catalog, r.Path, applied)
 
 	omitted := map[string]bool{}
 	omit := func(local string) {
@@ -36,7 +36,7 @@ func (ad *Adder) ListOmitted(ctx context.Context, r catalog.Record) ([]string, e
 			omitted[local] = true
 		}
 	}
-	err = a.walkQuietly(ctx, func(w *disk.Walker) {
+	err = f.walkQuietly(ctx, func(w *disk.Walker) {
 		w.Omitted = omit
 		if hasOptions { // it has its own list of problems, which lacks a hidden data directory
 			w.Problem = func(p report.Problem) {
@@ -60,13 +60,14 @@ func (ad *Adder) ListOmitted(ctx context.Context, r catalog.Record) ([]string, e
 
 // FindNewFile returns a file that Refresh would add to the directory of r, or "" if there is none.
 func (ad *Adder) FindNewFile(ctx context.Context, r catalog.Record, o Options) (found string, _ error) {
-	a := ad.newJobOf(r)
-	a.options = o
-	if err := a.loadExclusions(); err != nil {
+	t := newWalkTask(r)
+	t.options = o
+	f := ad.newFilter(&t, dataDirGuard{})
+	if err := f.loadExclusions(r); err != nil {
 		return "", err
 	}
 
-	err := a.walkQuietly(ctx, func(w *disk.Walker) {
+	err := f.walkQuietly(ctx, func(w *disk.Walker) {
 		w.Visit = func(e disk.WalkEntry) error {
 			if found != "" || WasLeftOut(r.Share, e.Local) {
 				return nil

@@ -51,34 +51,36 @@ func (ad *Adder) Record(ctx context.Context, q Request) (report.Share, error) {
 		return report.Share{}, err
 	}
 	defer done()
-	a, err := ad.newOwnedJob(q)
+	t, _, err := ad.newOwnedTask(q)
 	if err != nil {
 		return report.Share{}, err
 	}
-	_, s, err := ad.runWithRetries(ctx, a.task)
+	_, s, err := ad.runWithRetries(ctx, t)
 	return s, err
 }
 
-func (ad *Adder) newOwnedJob(q Request) (*addJob, error) {
+// newOwnedTask returns the task of a request, and the record that it replaces.
+func (ad *Adder) newOwnedTask(q Request) (t task, previous catalog.Record, err error) {
 	if !filepath.IsAbs(q.Path) {
-		return nil, fmt.Errorf("%s: not an absolute path: %w", names.Escape(q.Path), report.ErrNotShareable)
+		return t, previous, fmt.Errorf("%s: not an absolute path: %w", names.Escape(q.Path), report.ErrNotShareable)
 	}
-	previous, _, err := ad.Catalog.ByOwner(q.Owner, q.Path)
+	previous, _, err = ad.Catalog.ByOwner(q.Owner, q.Path)
 	if err != nil {
-		return nil, err
+		return t, previous, err
 	}
 	shared, _, err := ad.Catalog.ByPath(ad.Catalog.PathOfShare(q.Path))
 	if err != nil {
-		return nil, err
+		return t, previous, err
 	}
-	a := &addJob{adder: ad, path: q.Path, previous: previous, ownership: ownership{owner: q.Owner, only: q.Only, forPin: &q.Backup}}
+
+	t = task{path: q.Path, ownership: ownership{owner: q.Owner, only: q.Only, forPin: &q.Backup}}
 	if q.Only != nil && previous.How != nil {
-		a.leftOut = previous.How.LeftOut
+		t.leftOut = previous.How.LeftOut
 	}
 	if q.Owner.Kind == report.OwnerPin && !shared.Own {
 		shared.Name = "" // under the name of a download, the pin could replace what was downloaded
 	}
-	a.options = Options{
+	t.options = Options{
 		Name:        string(cmp.Or(previous.Name, shared.Name)),
 		Hidden:      q.Hidden,
 		Exclude:     q.Exclude,
@@ -87,7 +89,7 @@ func (ad *Adder) newOwnedJob(q Request) (*addJob, error) {
 		Progress:    q.Progress,
 		WarnMessage: q.Warn,
 	}
-	return a, a.checkRequest()
+	return t, previous, t.checkRequest()
 }
 
 // scopeOf returns the scope of an owned record. The receivers of an offer are admitted by package access.

@@ -98,7 +98,7 @@ func (a *addJob) takeOutIfWider(ctx context.Context, owner report.Owner, dir str
 func (ad *Adder) listPathsTo(r catalog.Record, inner report.Share) (paths []string, _ error) {
 	var whole []string
 	for _, local := range ad.Catalog.Locate(r.Path, inner.Path) {
-		if path := filepath.Join(r.Path, local); ad.hasPath(r.Key, path) {
+		if path := filepath.Join(r.Path, local); hasPath(ad.Catalog, r.Key, path) {
 			whole = append(whole, path)
 		}
 	}
@@ -172,7 +172,7 @@ func (ad *Adder) publishWithoutEntries(ctx context.Context, old catalog.Record, 
 			return err
 		}
 		isTaken[p] = true
-		gone = slices.AppendSeq(gone, ad.filesAt(old.Key, path))
+		gone = slices.AppendSeq(gone, filesAt(ad.Catalog, old.Key, path))
 	}
 
 	drops := func(p names.Path, _ bool) bool {

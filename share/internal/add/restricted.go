@@ -116,6 +116,7 @@ func (a *addJob) isLifted(restriction report.Scope) bool {
 
 // loadRestrictions reads what the job needs to judge the entries of a directory.
 func (a *addJob) loadRestrictions() (err error) {
+	a.filter = a.adder.newFilter(&a.task, a.home)
 	if !a.isDir {
 		return nil
 	}
@@ -131,7 +132,7 @@ func (a *addJob) loadRestrictions() (err error) {
 	if err != nil {
 		return err
 	}
-	return a.loadExclusions()
+	return a.filter.loadExclusions(a.previous)
 }
 
 // RestrictionOf returns the scope and the end with which path is shared, or the restriction that has outlived its share. It
@@ -200,22 +201,22 @@ func parentDirs(path string) iter.Seq[string] {
 }
 
 // hasPath reports whether a share has a file at path, or below it. path begins with the path of that share.
-func (ad *Adder) hasPath(key catalog.Key, path string) bool {
-	for range ad.filesAt(key, path) {
+func hasPath(c *catalog.Catalog, key catalog.Key, path string) bool {
+	for range filesAt(c, key, path) {
 		return true
 	}
 	return false
 }
 
 // filesAt yields the paths of the files that a share has at path, or below it. It ends early if the catalog can't be read.
-func (ad *Adder) filesAt(key catalog.Key, path string) iter.Seq[string] {
+func filesAt(c *catalog.Catalog, key catalog.Key, path string) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		if _, ok, _ := ad.Catalog.File(key, path); ok {
+		if _, ok, _ := c.File(key, path); ok {
 			yield(path)
 			return
 		}
 		below := path + string(filepath.Separator)
-		for f, err := range ad.Catalog.FilesFrom(key, below) {
+		for f, err := range c.FilesFrom(key, below) {
 			if err != nil || !strings.HasPrefix(f.Path, below) || !yield(f.Path) {
 				return
 			}
@@ -349,7 +350,7 @@ func (a *addJob) checkEntry(path string) error {
 	if why == nil || err != nil {
 		return err
 	}
-	if a.updatedKey != 0 && a.adder.hasPath(a.previous.Key, path) {
+	if a.updatedKey != 0 && hasPath(a.adder.Catalog, a.previous.Key, path) {
 		return nil // a scan keeps what the share has already
 	}
 	return a.refuseRestrictedEntry(path, why)

@@ -190,7 +190,7 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 		_, err := a.adder.Catalog.Revise(r, a.recorder.batch, gone)
 		return old.Share, err
 	}
-	if err := a.storeMoreInherited(old.Key); err != nil {
+	if err := a.filter.storeMoreInherited(old.Key); err != nil {
 		return s, err
 	}
 	r.ID = s.ID

@@ -44,6 +44,16 @@ func newUpdateTask(r catalog.Record) task {
 	return task{path: r.Path, options: o, updatedKey: r.Key, seq: r.Seq}
 }
 
+// newWalkTask returns a task that walks the directory of r as the next version of r would.
+func newWalkTask(r catalog.Record) task {
+	o, _ := OptionsOf(r)
+	t := task{path: r.Path, options: o, ownership: ownership{owner: r.Owner}}
+	if r.Owner.IsZero() {
+		t.updatedKey = r.Key
+	}
+	return t
+}
+
 // checkRequest returns an error if the user must not share t.path, which is absolute, or not with this scope.
 func (t *task) checkRequest() error {
 	if t.options.Scope.ByID && t.owner.Kind != report.OwnerPin {

@@ -28,7 +28,7 @@ func (a *addJob) wasLeftOutBeforeUpgrade(path string) bool {
 		return p.Key == KeyRestricted && p.Path == names.Escape(filepath.ToSlash(local))
 	})
 	isListCut := old.ProblemCount > int64(len(old.Problems))
-	return (isNamed || isListCut) && !a.adder.hasPath(old.Key, path)
+	return (isNamed || isListCut) && !hasPath(a.adder.Catalog, old.Key, path)
 }
 
 // keepLeftOut records that only a command may add the entry at path to a share.
