@@ -9,7 +9,6 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -121,17 +120,12 @@ type addJob struct {
 	progress *report.Meter
 	pinning
 	isDir bool
-	// lifted is the restriction of the directory itself, which the user replaces by naming it; nil: there is none.
-	lifted *report.Scope
-	// mayMeetRenamed is true if some restricted entry may have another name by now; see carryOverRestriction.
-	mayMeetRenamed bool
 
 	previous catalog.Record // the share to replace; its Key is 0 if there is none
 	// known has the records of path that were read just before a run that only compares. Otherwise it is nil.
-	known      *catalog.PathRecords
-	window     *recordWindow // for the files of previous during a walk of all of them; otherwise nil
-	others     otherRecords
-	equalFiles sync.Map // content.ID → filesByInode; see listRecordsOfFile
+	known  *catalog.PathRecords
+	window *recordWindow // for the files of previous during a walk of all of them; otherwise nil
+	others otherRecords
 
 	unfinished pathList // the files that were still being written after that wait
 
@@ -148,7 +142,6 @@ type addJob struct {
 	movedFiles  atomic.Int64 // number of files recognised as moved
 	grows       atomic.Bool  // true if the share keeps the previous version of a file that is still growing; another scan is then needed after growthRest
 
-	refused         error             // error if Options.Narrow forbids the job; guarded by progress.Exclusive
 	ignores         *disk.IgnoreFiles // ignore files that the walk has applied; nil for a single file
 	previousListing *previousListing  // previous version of the directory, opened when needed; used only by the goroutine of the walk
 	unchanged       bool              // true if the shared files have not changed
@@ -164,6 +157,7 @@ type addJob struct {
 	recorder recorder
 	home     dataDirGuard
 	filter   filter
+	gate     gate
 }
 
 // newJob returns a job for one run of t.
@@ -197,18 +191,18 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 	}
 
 	a.isDir = info.IsDir()
-	if err := a.loadRestrictions(); err != nil {
+	if err := a.loadRules(); err != nil {
 		return report.Share{}, err
 	}
 	s.Term = a.adder.Access.Terms.Now().ContinueTerm(a.previous, s.Term)
 	if a.options.Narrow {
-		why, err := a.findPathRestriction(a.path)
+		why, err := a.gate.findPathRestriction(a.path)
 		if err != nil {
 			return report.Share{}, err
 		}
 		if why != nil {
-			a.refuseRestrictedEntry(a.path, why)
-			return report.Share{}, a.refused
+			a.gate.refuseRestrictedEntry(a.path, why)
+			return report.Share{}, a.gate.refusal()
 		}
 	}
 
@@ -421,7 +415,7 @@ func (a *addJob) hashContent(ctx context.Context, s *report.Share, info fs.FileI
 		err = hashFile(ctx, s, info)
 	}
 	s.Unfinished = a.listUnfinished()
-	return cmp.Or(a.refused, err)
+	return cmp.Or(a.gate.refusal(), err)
 }
 
 // keepPreviousShare ends a scan that has found no changed file, and returns the previous share. If the scan has found other
@@ -437,7 +431,7 @@ func (a *addJob) keepPreviousShare(s report.Share) (report.Share, error) {
 
 	a.problemsChanged = !slices.Equal(old.Problems, s.Problems) || old.ProblemCount != s.ProblemCount
 	watched := a.watch != nil && old.Watch != nil // false if this is the refresh of a share that is not watched
-	isRecordCurrent := !a.problemsChanged && !a.isFirstRefreshAfterUpgrade() && a.hasRecordedWalk(old.HowAdded())
+	isRecordCurrent := !a.problemsChanged && !a.gate.isFirstRefreshAfterUpgrade() && a.hasRecordedWalk(old.HowAdded())
 	if isRecordCurrent && (!watched || hasSameSurroundings(old.Watch, a.watch)) {
 		return old.Share, nil
 	}

@@ -79,7 +79,8 @@ func (a *addJob) publishForAudience(ctx context.Context, old catalog.Record) (re
 func (a *addJob) takeOutRestrictedEntries(ctx context.Context) (catalog.Record, error) {
 	ad := a.adder
 	old := a.previous
-	paths, problems, err := a.findRestrictedEntries(ctx)
+	a.gate = ad.newGate(&a.task, a.isDir, &a.previous, nil)
+	paths, problems, err := a.gate.findRestrictedEntries(ctx, &a.warner)
 	if err != nil || len(paths) == 0 {
 		return old, err
 	}
@@ -101,20 +102,20 @@ func (a *addJob) takeOutRestrictedEntries(ctx context.Context) (catalog.Record, 
 	return r, err
 }
 
-// findRestrictedEntries returns the entries of a.previous that are for fewer people than the job, and the share's problems with them.
-func (a *addJob) findRestrictedEntries(ctx context.Context) (paths []string, problems *report.Problems, err error) {
-	if !a.isDir {
+// findRestrictedEntries returns the entries of g.previous that are for fewer people than the job, and the share's problems with them.
+func (g *gate) findRestrictedEntries(ctx context.Context, w *warner) (paths []string, problems *report.Problems, err error) {
+	if !g.isDir {
 		return nil, nil, nil
 	}
-	a.lifted, err = a.adder.RestrictionAround(a.path)
+	g.lifted, err = g.RestrictionAround(g.path)
 	if err != nil {
 		return nil, nil, err
 	}
-	problems = &report.Problems{First: slices.Clone(a.previous.Problems), Count: a.previous.ProblemCount}
+	problems = &report.Problems{First: slices.Clone(g.previous.Problems), Count: g.previous.ProblemCount}
 
-	prefix := strings.TrimSuffix(a.path, string(filepath.Separator)) + string(filepath.Separator)
+	prefix := strings.TrimSuffix(g.path, string(filepath.Separator)) + string(filepath.Separator)
 	checkedDirs := map[string]error{}
-	for f, err := range a.adder.Catalog.FilesFrom(a.previous.Key, prefix) {
+	for f, err := range g.catalog.FilesFrom(g.previous.Key, prefix) {
 		if err := errors.Join(err, ctx.Err()); err != nil {
 			return nil, nil, err
 		}
@@ -122,7 +123,7 @@ func (a *addJob) findRestrictedEntries(ctx context.Context) (paths []string, pro
 			break
 		}
 
-		entry, err := a.checkRecordedFile(f, checkedDirs)
+		entry, err := g.checkRecordedFile(f, checkedDirs)
 		if _, isRestricted := errors.AsType[*restrictedError](err); err != nil && !isRestricted {
 			return nil, nil, err
 		}
@@ -134,23 +135,23 @@ func (a *addJob) findRestrictedEntries(ctx context.Context) (paths []string, pro
 		p := report.ProblemOf(filepath.ToSlash(strings.TrimPrefix(entry, prefix)), err)
 		paths = append(paths, entry)
 		problems.Add(p)
-		a.warner.warn(p.Warning())
+		w.warn(p.Warning())
 	}
 	return paths, problems, nil
 }
 
 // checkRecordedFile checks the directories above a file, and then the file, as a walk does. entry is the path that has failed.
-func (a *addJob) checkRecordedFile(f catalog.File, checkedDirs map[string]error) (entry string, _ error) {
+func (g *gate) checkRecordedFile(f catalog.File, checkedDirs map[string]error) (entry string, _ error) {
 	for _, dir := range slices.Backward(slices.Collect(parentDirs(f.Path))) {
-		if len(dir) <= len(a.path) {
+		if len(dir) <= len(g.path) {
 			continue
 		}
 		if _, isChecked := checkedDirs[dir]; !isChecked {
-			checkedDirs[dir] = a.checkEntry(dir)
+			checkedDirs[dir] = g.checkEntry(dir)
 		}
 		if err := checkedDirs[dir]; err != nil {
 			return dir, err
 		}
 	}
-	return f.Path, a.checkUnchangedFile(f.Path, f.Identity, &catalog.HashedFile{Path: f.Path, Record: f.FileRecord})
+	return f.Path, g.checkUnchangedFile(f.Path, f.Identity, &catalog.HashedFile{Path: f.Path, Record: f.FileRecord})
 }

@@ -201,9 +201,9 @@ func (a *addJob) hashEntry(ctx context.Context, files *treeOpener, e disk.WalkEn
 		h, known = a.keepVersionBeforeGrowth(ctx, path, now)
 	}
 	if known && err == nil {
-		err = a.checkUnchangedFile(path, now, &h)
+		err = a.gate.checkUnchangedFile(path, now, &h)
 	} else if err == nil {
-		err = a.checkRestriction(path, now, nil)
+		err = a.gate.checkRestriction(path, now, nil)
 	}
 	if known || err != nil {
 		a.progress.Add(now.Size)
@@ -222,7 +222,7 @@ func (a *addJob) hashEntry(ctx context.Context, files *treeOpener, e disk.WalkEn
 		return h, err
 	}
 
-	if err := a.checkRestriction(path, now, &h); err != nil {
+	if err := a.gate.checkRestriction(path, now, &h); err != nil {
 		if found {
 			a.movedFiles.Add(-1)
 		} else {
@@ -291,7 +291,7 @@ func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, queue *
 	if a.enter != nil {
 		w.Enter = func(local string) { a.enter(filepath.Join(a.path, filepath.FromSlash(local))) }
 	}
-	w.Meant = a.checkSubdirectory
+	w.Meant = a.gate.checkSubdirectory
 	if a.run != runCompare && a.previous.Own && a.owner.IsZero() {
 		w.Omitted = func(local string) {
 			a.hasTakenOut = a.hasTakenOut || hasPath(a.adder.Catalog, a.previous.Key, filepath.Join(a.path, filepath.FromSlash(local)))

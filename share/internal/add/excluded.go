@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/share/internal/shares/inuse"
@@ -192,21 +191,6 @@ func (a *addJob) warnOfFindings() {
 	for _, m := range a.filter.findings.Describe() {
 		a.warner.warn(m)
 	}
-}
-
-// notePrivateDownload is called for an entry that the job includes in spite of its restriction. If the user has named a private
-// directory, its entries are no surprise.
-func (a *addJob) notePrivateDownload(path string, r catalog.Restriction) {
-	rules := a.adder.Access
-	isPrivate := r.Cause == catalog.CauseDownload && rules.IsPrivate(r.Scope)
-	isNamed := path == a.path || (a.lifted != nil && rules.IsPrivate(*a.lifted))
-	if !isPrivate || isNamed {
-		return
-	}
-
-	info, err := os.Stat(path)
-	local := strings.TrimPrefix(strings.TrimPrefix(path, a.path), string(filepath.Separator))
-	a.filter.findings.NotePrivateDownload(filepath.ToSlash(local), err == nil && info.IsDir())
 }
 
 // walkQuietly walks the directory of the job, and ignores its problems. prepare sets the functions of the walker that the caller needs.

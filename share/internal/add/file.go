@@ -50,7 +50,7 @@ func (a *addJob) hashSingleFile(ctx context.Context, s *report.Share, info fs.Fi
 			setFileVersion(s, h.Record, info)
 			return a.recorder.addToBatch(h)
 		}
-		if err := a.checkRestriction(a.path, now, nil); err != nil {
+		if err := a.gate.checkRestriction(a.path, now, nil); err != nil {
 			return err
 		}
 	}
@@ -58,7 +58,7 @@ func (a *addJob) hashSingleFile(ctx context.Context, s *report.Share, info fs.Fi
 	open := func(flag int) (*os.File, error) { return osfile.OpenFile(a.path, flag, 0) }
 	h, err := a.hashWithRetries(ctx, a.path, true, open)
 	if err == nil && !a.isTypedByUser() {
-		err = a.checkRestriction(a.path, h.Record.Identity, &h)
+		err = a.gate.checkRestriction(a.path, h.Record.Identity, &h)
 	}
 	if err != nil {
 		return err

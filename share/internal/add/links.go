@@ -170,11 +170,11 @@ func (a *addJob) checkRepeatedFile(h *catalog.HashedFile, now disk.Identity) err
 		return err
 	}
 	if isUnchanged {
-		return a.checkUnchangedFile(h.Path, now, h)
+		return a.gate.checkUnchangedFile(h.Path, now, h)
 	}
 
-	if err := a.checkRestriction(h.Path, now, nil); err != nil {
+	if err := a.gate.checkRestriction(h.Path, now, nil); err != nil {
 		return err
 	}
-	return a.checkRestriction(h.Path, now, h)
+	return a.gate.checkRestriction(h.Path, now, h)
 }

@@ -238,6 +238,9 @@ func (a *addJob) hashNewSmallFile(ctx context.Context) *catalog.NewFile {
 	}
 
 	a.home = home
+	if a.loadRules() != nil {
+		return nil
+	}
 	a.buildParts()
 	a.progress.Expect(info.Size())
 	if err := a.hashSingleFile(ctx, &s, info); err != nil || len(a.recorder.batch) != 1 || len(a.listUnfinished()) > 0 {

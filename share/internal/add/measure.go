@@ -62,14 +62,14 @@ func (ad *Adder) ListSurprises(ctx context.Context, q Request) ([]report.Message
 	a := ad.newJob(t, runAnew, report.NewMeter(nil, report.PhaseHashing))
 	a.previous = previous
 	a.isDir = true
-	if err := a.loadRestrictions(); err != nil {
+	if err := a.loadRules(); err != nil {
 		return nil, err
 	}
 
 	err = a.filter.walkQuietly(ctx, func(w *disk.Walker) {
-		w.Meant = a.checkSubdirectory
+		w.Meant = a.gate.checkSubdirectory
 		w.Visit = func(e disk.WalkEntry) error {
-			_, err := a.findPathRestriction(filepath.Join(a.path, filepath.FromSlash(e.Local)))
+			_, err := a.gate.findPathRestriction(filepath.Join(a.path, filepath.FromSlash(e.Local)))
 			return err
 		}
 	})

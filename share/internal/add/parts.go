@@ -3,7 +3,21 @@ package add
 // This file builds the parts of a job. They get the facts that they need, and each other, but never the job. They are fields of
 // the job, because AddMany makes a job for each file, and each would otherwise be one more allocation.
 
-// buildParts prepares the job for reading files. It needs a.previous, a.isDir and a.watch.
+// loadRules builds the parts that decide what stays out. It needs a.previous and a.isDir.
+func (a *addJob) loadRules() error {
+	a.filter = a.adder.newFilter(&a.task, a.home)
+	a.gate = a.adder.newGate(&a.task, a.isDir, &a.previous, &a.filter.findings)
+	if !a.isDir {
+		return nil
+	}
+
+	if err := a.gate.loadRestrictions(); err != nil {
+		return err
+	}
+	return a.filter.loadExclusions(a.previous)
+}
+
+// buildParts builds the parts that read and record files. It must be called after loadRules, and needs a.watch.
 func (a *addJob) buildParts() {
 	a.recorder = a.newRecorder()
 }

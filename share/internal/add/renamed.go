@@ -10,34 +10,33 @@ import (
 // their content changes. That needs a disk which records when a file was created.
 
 // rememberLeftOut records which entry is at a restricted path now.
-func (ad *Adder) rememberLeftOut(path string) {
-	if err := ad.Catalog.PutLeftOut(path); err != nil { // only log it, because the entry is left out all the same
-		ad.Log.Warn("recording a restricted entry failed", "path", path, "err", err)
+func (rs *restrictions) rememberLeftOut(path string) {
+	if err := rs.catalog.PutLeftOut(path); err != nil { // only log it, because the entry is left out all the same
+		rs.log.Warn("recording a restricted entry failed", "path", path, "err", err)
 	}
 }
 
 // carryOverRestriction gives path the restriction of the path at which its entry was last left out, and returns it. It returns
 // nil if there is none. A download keeps its restriction only if it was renamed inside the directory of the job, or if it is
 // still in the directory in which it was saved.
-func (a *addJob) carryOverRestriction(path string) (*catalog.Restriction, error) {
-	ad := a.adder
+func (g *gate) carryOverRestriction(path string) (*catalog.Restriction, error) {
 	mark, ok := catalog.MarkFile(path)
 	if !ok {
 		return nil, nil
 	}
-	earlier, err := ad.Catalog.LeftOutAt(mark)
+	earlier, err := g.catalog.LeftOutAt(mark)
 	if err != nil || earlier == "" || earlier == path {
 		return nil, err
 	}
-	r, err := a.restrictionOfEntry(earlier)
-	if err != nil || r == nil || !a.leavesOut(path, *r) {
+	r, err := g.restrictionOfEntry(earlier)
+	if err != nil || r == nil || !g.leavesOut(path, *r) {
 		return nil, err
 	}
-	wasInside := ad.Catalog.Contains(a.path, earlier)
-	savedAt, err := ad.Catalog.LeftOutAt(mark.In(filepath.Dir(path)))
+	wasInside := g.catalog.Contains(g.path, earlier)
+	savedAt, err := g.catalog.LeftOutAt(mark.In(filepath.Dir(path)))
 	wasMovedIn := !wasInside && savedAt == ""
 	if err != nil || (r.Cause != catalog.CauseUser && wasMovedIn) {
 		return nil, err
 	}
-	return r, ad.Access.RestrictPath(path, *r, nil)
+	return r, g.access.RestrictPath(path, *r, nil)
 }

@@ -37,7 +37,7 @@ func (a *addJob) limitScanToFiles(files []string) error {
 	if newest, err := a.adder.Catalog.NewestOf(old.Name.Digest()); err != nil || newest != old.Key || old.ProblemCount > int64(len(old.Problems)) {
 		return errors.Join(err, watch.ErrWhole) // the new version must become the newest share of its name
 	}
-	if a.isFirstRefreshAfterUpgrade() || a.hasRepairedLink() {
+	if predatesUpgrade(&old) || a.hasRepairedLink() {
 		return watch.ErrWhole
 	}
 	l.paths = slices.Clone(files)
