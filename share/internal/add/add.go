@@ -124,7 +124,6 @@ type addJob struct {
 	previous catalog.Record // the share to replace; its Key is 0 if there is none
 	// known has the records of path that were read just before a run that only compares. Otherwise it is nil.
 	known  *catalog.PathRecords
-	window *recordWindow // for the files of previous during a walk of all of them; otherwise nil
 	others otherRecords
 
 	unfinished pathList // the files that were still being written after that wait
@@ -153,11 +152,12 @@ type addJob struct {
 	links    map[string]string // see disk.Walker.Links
 	repeated linkedFiles
 
-	warner   warner
-	recorder recorder
-	home     dataDirGuard
-	filter   filter
-	gate     gate
+	warner        warner
+	recorder      recorder
+	home          dataDirGuard
+	filter        filter
+	gate          gate
+	previousFiles previousFiles
 }
 
 // newJob returns a job for one run of t.

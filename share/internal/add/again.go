@@ -161,7 +161,7 @@ func (a *addJob) keepVersionBeforeGrowth(ctx context.Context, path string, now d
 // its end.
 func (a *addJob) previousIfOnlyGrown(ctx context.Context, path string, now disk.Identity) (was catalog.FileRecord, ok bool) {
 	ad := a.adder
-	was, ok, err := ad.Catalog.File(a.previous.Key, path)
+	was, ok, err := a.previousFiles.find(path)
 	if err != nil || !ok || was.Modified || !was.Identity.MayHaveGrown(now) {
 		return was, false
 	}

@@ -150,7 +150,7 @@ func (a *addJob) findStoredListing(ctx context.Context, f *listing.File) (_ cata
 // was restored from a backup.
 func (a *addJob) checkStoredListing(ctx context.Context, id content.ID) (h catalog.HashedFile, err error) {
 	h.Path = a.adder.Listings.Path(id)
-	h.Record, _, err = a.adder.Catalog.File(a.previous.Key, h.Path)
+	h.Record, _, err = a.previousFiles.find(h.Path)
 	if err != nil || h.Record.ID != id {
 		return h, cmp.Or(err, catalog.ErrChanged)
 	}

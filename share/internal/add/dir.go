@@ -117,7 +117,7 @@ func (a *addJob) hashTreeIntoListing(ctx context.Context, s *report.Share, root 
 	if a.limits != nil {
 		maps.Copy(a.ignores.Sizes, a.previous.Watch.Ignores) // the walk does not reach all of them
 	} else {
-		a.window = &recordWindow{catalog: a.adder.Catalog, key: a.previous.Key}
+		a.previousFiles.beginReadingAhead()
 	}
 
 	g, working := errgroup.WithContext(ctx) // the new context ends when g.Wait returns, so use ctx after that

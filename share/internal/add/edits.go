@@ -24,7 +24,7 @@ func (a *addJob) recordEditIfTimeStayed(h catalog.HashedFile, info fs.FileInfo) 
 func (a *addJob) findRecordBeforeWrite(h catalog.HashedFile, info fs.FileInfo) (_ catalog.FileRecord, isWritten bool) {
 	watcher := a.adder.Watcher
 	isWritten = watcher.IsWritten(a.path, h.Path)
-	if was, ok, _ := a.adder.Catalog.File(a.previous.Key, h.Path); ok {
+	if was, ok, _ := a.previousFiles.find(h.Path); ok {
 		return was, isWritten
 	}
 	if h.Record.Identity.Ino == 0 {

@@ -24,7 +24,7 @@ import (
 func (a *addJob) hashSingleFile(ctx context.Context, s *report.Share, info fs.FileInfo) error {
 	// For a settable identity, hashWithRetries also compares a part of the data.
 	if now := disk.IdentityOf(info); !now.Settable() && !a.home.isInDataDir(now) {
-		h, ok, err := a.findUnchangedRecord(a.path, now)
+		h, ok, err := a.previousFiles.findUnchangedRecord(a.path, now)
 		if err != nil {
 			return err
 		}
@@ -75,35 +75,11 @@ func setFileVersion(s *report.Share, f catalog.FileRecord, info fs.FileInfo) {
 	s.Mtime = disk.AttrsOf(disk.AttrsRoot, info, f.Identity).Mtime
 }
 
-// findUnchangedRecord returns the record of the file at path, if its identity is still the recorded one.
-func (a *addJob) findUnchangedRecord(path string, identity disk.Identity) (h catalog.HashedFile, ok bool, err error) {
-	if a.previous.Key == 0 {
-		return catalog.HashedFile{}, false, nil
-	}
-
-	var was catalog.FileRecord
-	switch {
-	case a.known != nil && a.previous.Kind == names.KindFile:
-		was = a.known.File
-		ok = !was.ID.IsZero()
-	case a.window != nil:
-		was, ok, err = a.window.find(path)
-	default:
-		was, ok, err = a.adder.Catalog.File(a.previous.Key, path)
-	}
-	if err != nil || !ok || !was.Identity.SameVersion(identity) || was.Modified {
-		return catalog.HashedFile{}, false, err
-	}
-
-	was.Identity = identity // the device number may be new
-	return catalog.HashedFile{Path: path, Record: was, Watched: a.watch != nil}, true, nil
-}
-
 // findAndVerifyRecord is like findUnchangedRecord, but also looks for changes that the identity of a file does not show. The
 // identity can hide a change on a disk where programs can restore all times of a file. There, a scan relies on the system's
 // notifications, and other jobs usually read a part of the file.
 func (a *addJob) findAndVerifyRecord(ctx context.Context, path string, now disk.Identity) (catalog.HashedFile, bool, error) {
-	h, ok, err := a.findUnchangedRecord(path, now)
+	h, ok, err := a.previousFiles.findUnchangedRecord(path, now)
 	if !ok || err != nil {
 		return h, ok, err
 	}
@@ -142,7 +118,7 @@ func (a *addJob) verifyRecord(ctx context.Context, key catalog.Key, h catalog.Ha
 // reuseRecordIfSameData returns the record of a file if only its ctime has changed, but not its data. Otherwise it
 // returns catalog.ErrChanged.
 func (a *addJob) reuseRecordIfSameData(ctx context.Context, path string, file *os.File, now disk.Identity) (catalog.HashedFile, error) {
-	f, ok, err := a.adder.Catalog.File(a.previous.Key, path)
+	f, ok, err := a.previousFiles.find(path)
 	if err != nil {
 		return catalog.HashedFile{}, err
 	}
@@ -298,7 +274,7 @@ func (a *addJob) isStillBeingWritten(ctx context.Context, path string, now disk.
 	}
 
 	rest := newFileRest
-	if _, known, err := a.adder.Catalog.File(a.previous.Key, path); err == nil && known {
+	if _, known, err := a.previousFiles.find(path); err == nil && known {
 		rest = growthRest
 	}
 	if !changedWithin(now, rest) {

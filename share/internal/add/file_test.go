@@ -40,7 +40,7 @@ func TestAddReadsWhereTimesCanBeSetBack(t *testing.T) {
 	w := watch.New(watch.Config{Catalog: c})
 	ad := &Adder{Config: Config{Catalog: c, Watcher: w, Files: local.New(local.Config{Catalog: c, Watcher: w})}}
 	known := func() bool {
-		a := &addJob{adder: ad, path: path, previous: r, progress: report.NewMeter(nil, report.PhaseHashing)}
+		a := &addJob{adder: ad, path: path, previous: r, previousFiles: newPreviousFiles(c, r.Key, nil, false), progress: report.NewMeter(nil, report.PhaseHashing)}
 		_, ok, err := a.findAndVerifyRecord(t.Context(), path, now)
 		if err != nil {
 			t.Fatal(err)
@@ -53,7 +53,7 @@ func TestAddReadsWhereTimesCanBeSetBack(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer f.Close()
-		a := &addJob{adder: ad, path: path, previous: r, progress: report.NewMeter(nil, report.PhaseHashing)}
+		a := &addJob{adder: ad, path: path, previous: r, previousFiles: newPreviousFiles(c, r.Key, nil, false), progress: report.NewMeter(nil, report.PhaseHashing)}
 		_, err = a.reuseRecordIfSameData(t.Context(), path, f, now)
 		return err
 	}

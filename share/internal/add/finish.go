@@ -188,6 +188,6 @@ func (a *addJob) keepVersionUnlessFinishing(path string) (h catalog.HashedFile, 
 	if a.finishing == nil || a.watch != nil || a.finishing[path] != nil {
 		return h, false, nil
 	}
-	was, ok, err := a.adder.Catalog.File(a.previous.Key, path)
+	was, ok, err := a.previousFiles.find(path)
 	return catalog.HashedFile{Path: path, Record: was}, ok, err
 }

@@ -165,7 +165,7 @@ func (a *addJob) hashRepeatedFile(ctx context.Context, files *treeOpener, j tree
 
 // checkRepeatedFile checks the restrictions of the file's other path, as hashEntry does.
 func (a *addJob) checkRepeatedFile(h *catalog.HashedFile, now disk.Identity) error {
-	_, isUnchanged, err := a.findUnchangedRecord(h.Path, now)
+	_, isUnchanged, err := a.previousFiles.findUnchangedRecord(h.Path, now)
 	if err != nil {
 		return err
 	}

@@ -133,8 +133,7 @@ func (ad *Adder) addFilesInBatch(ctx context.Context, paths []string, o Options,
 	}
 	goroutines := 2 * runtime.GOMAXPROCS(0)           // more than processors, because some wait for the disk
 	forEachParallel(shared, goroutines, func(i int) { // before the new files are hashed, because that may take long
-		a := &addJob{adder: ad, path: paths[i], options: o}
-		if ctx.Err() == nil && a.isUnchanged(&known[i]) {
+		if ctx.Err() == nil && ad.isUnchangedFile(&task{path: paths[i], options: o}, &known[i]) {
 			all[i].Share = known[i].Share.Share
 			all[i].Key = known[i].Share.Key
 		}
@@ -202,28 +201,27 @@ func (ad *Adder) loadPathRecords(paths []string) ([]catalog.PathRecords, error) 
 	return known, err
 }
 
-// isUnchanged reports whether adding the single file at a.path again would change neither its record nor its
+// isUnchangedFile reports whether adding the single file at t.path again would change neither its record nor its
 // manifest. The share in k must be alone.
 //
 // The records of k may be outdated, because they were read together with those of other files. This does no
 // harm, because nothing is written: the result is the same as if this path had been added at that time.
-func (a *addJob) isUnchanged(k *catalog.PathRecords) bool {
-	a.known = k
-	a.previous = k.Share
-	if a.checkRequest() != nil {
+func (ad *Adder) isUnchangedFile(t *task, k *catalog.PathRecords) bool {
+	if t.checkRequest() != nil {
 		return false
 	}
-	s, info, home, err := a.adder.checkAndDescribeShare(&a.task)
+	s, info, home, err := ad.checkAndDescribeShare(t)
 	if err != nil || s.Kind != names.KindFile || s.Name != k.Share.Name {
 		return false
 	}
 	now := disk.IdentityOf(info)
-	h, ok, err := a.findUnchangedRecord(a.path, now)
+	previous := newPreviousFiles(ad.Catalog, k.Share.Key, k, false)
+	h, ok, err := previous.findUnchangedRecord(t.path, now)
 	if err != nil || !ok || now.Settable() || home.isInDataDir(now) {
 		return false
 	}
 	setFileVersion(&s, h.Record, info)
-	return a.adder.Publisher.IsCurrent(catalog.Record{Share: s, Key: k.Share.Key}, k.Share)
+	return ad.Publisher.IsCurrent(catalog.Record{Share: s, Key: k.Share.Key}, k.Share)
 }
 
 // hashNewSmallFile hashes the single file at a.path. It returns nil for a directory, a large or unfinished file, or a file that

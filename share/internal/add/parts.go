@@ -19,6 +19,7 @@ func (a *addJob) loadRules() error {
 
 // buildParts builds the parts that read and record files. It must be called after loadRules, and needs a.watch.
 func (a *addJob) buildParts() {
+	a.previousFiles = newPreviousFiles(a.adder.Catalog, a.previous.Key, a.known, a.watch != nil)
 	a.recorder = a.newRecorder()
 }
 

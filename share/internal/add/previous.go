@@ -95,7 +95,7 @@ func (a *addJob) keepPreviousEntries(ctx context.Context, queue *treeQueue, l di
 	for _, e := range entries {
 		r := treeResult{kept: &e, attrs: a.previousListing.attrs.Of(e.Path)}
 		if e.Kind == names.KindFile {
-			r.file, err = a.previousFileRecord(e.Path)
+			r.file, err = a.previousFiles.previousFileRecord(a.path, e.Path)
 			if err != nil {
 				return false, err
 			}
@@ -109,18 +109,6 @@ func (a *addJob) keepPreviousEntries(ctx context.Context, queue *treeQueue, l di
 	return len(entries) > 0, nil
 }
 
-// previousFileRecord returns the previous record of the file p, or an empty record if there is none.
-func (a *addJob) previousFileRecord(p names.Path) (catalog.HashedFile, error) {
-	for _, local := range []string{names.NFC(string(p)), names.NFD(string(p))} { // disks use one of these two Unicode forms
-		path := filepath.Join(a.path, filepath.FromSlash(local))
-		record, ok, err := a.adder.Catalog.File(a.previous.Key, path)
-		if ok || err != nil {
-			return catalog.HashedFile{Path: path, Record: record, Watched: a.watch != nil}, err
-		}
-	}
-	return catalog.HashedFile{}, nil
-}
-
 // previousRecordAfterError returns the previous record of a file that can't be hashed because of err. It returns false
 // if the file must be left out instead.
 func (a *addJob) previousRecordAfterError(j treeJob, err error) (catalog.HashedFile, bool) {
@@ -129,6 +117,6 @@ func (a *addJob) previousRecordAfterError(j treeJob, err error) (catalog.HashedF
 	if a.updatedKey == 0 || errors.Is(err, report.ErrNotShareable) || errors.As(err, &restricted) {
 		return catalog.HashedFile{}, false
 	}
-	record, ok, err := a.adder.Catalog.File(a.previous.Key, path)
+	record, ok, err := a.previousFiles.find(path)
 	return catalog.HashedFile{Path: path, Record: record, Watched: a.watch != nil}, ok && err == nil
 }
