@@ -9,7 +9,6 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/kit/osfile"
@@ -123,10 +122,7 @@ type addJob struct {
 
 	previous catalog.Record // the share to replace; its Key is 0 if there is none
 	// known has the records of path that were read just before a run that only compares. Otherwise it is nil.
-	known  *catalog.PathRecords
-	others otherRecords
-
-	unfinished pathList // the files that were still being written after that wait
+	known *catalog.PathRecords
 
 	run runKind
 	// listings are the listings and attributes that the job has made. Until they are recorded, only this keeps them on the disk.
@@ -135,11 +131,6 @@ type addJob struct {
 	// watch is the record of a watched share, or nil if the share is not watched.
 	watch  *catalog.WatchRecord
 	limits *scanLimits // the files that a scan visits; nil: all
-
-	hashed      atomic.Int64 // number of hashed bytes
-	hashedFiles atomic.Int64 // number of hashed files
-	movedFiles  atomic.Int64 // number of files recognised as moved
-	grows       atomic.Bool  // true if the share keeps the previous version of a file that is still growing; another scan is then needed after growthRest
 
 	ignores         *disk.IgnoreFiles // ignore files that the walk has applied; nil for a single file
 	previousListing *previousListing  // previous version of the directory, opened when needed; used only by the goroutine of the walk
@@ -158,6 +149,7 @@ type addJob struct {
 	filter        filter
 	gate          gate
 	previousFiles previousFiles
+	hasher        hasher
 }
 
 // newJob returns a job for one run of t.
@@ -211,7 +203,7 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 		a.watch.Disk = catalog.MarkDisk(a.path, info)
 	}
 	if info.IsDir() {
-		end, err := a.acquireReadSlot(ctx, manyBytes)
+		end, err := acquireReadSlot(ctx, a.reading, manyBytes)
 		if err != nil {
 			return report.Share{}, err
 		}
@@ -334,7 +326,7 @@ func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.Fil
 
 	updatesDir := a.updatedKey != 0 && a.isDir
 	isSameContent := s.ID == old.ID && s.Attrs == old.Attrs && slices.Equal(s.Unfinished, old.Unfinished)
-	hasNewRecords := a.hashedFiles.Load()+a.movedFiles.Load() != 0
+	hasNewRecords := a.hasher.hashedFiles.Load()+a.hasher.movedFiles.Load() != 0
 	if err == nil && updatesDir && isSameContent && !hasNewRecords {
 		// All changed files are unreadable at the moment, so keep the previous share.
 		if err := a.removeNewKey(); err != nil {
@@ -408,7 +400,7 @@ func (a *addJob) hashContent(ctx context.Context, s *report.Share, info fs.FileI
 		s.ProblemCount = a.warner.problems.Count
 	} else {
 		a.progress.Expect(info.Size())
-		hashFile := a.hashSingleFile
+		hashFile := a.recordSingleFile
 		if a.backup != nil {
 			hashFile = a.hashFileForPin
 		}
@@ -416,6 +408,16 @@ func (a *addJob) hashContent(ctx context.Context, s *report.Share, info fs.FileI
 	}
 	s.Unfinished = a.listUnfinished()
 	return cmp.Or(a.gate.refusal(), err)
+}
+
+// recordSingleFile hashes and records the single file at a.path, and sets its version in s.
+func (a *addJob) recordSingleFile(ctx context.Context, s *report.Share, info fs.FileInfo) error {
+	h, err := a.hasher.hashSingleFile(ctx, info)
+	if err != nil {
+		return err
+	}
+	setFileVersion(s, h.Record, info)
+	return a.recorder.addToBatch(h)
 }
 
 // keepPreviousShare ends a scan that has found no changed file, and returns the previous share. If the scan has found other

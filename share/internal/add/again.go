@@ -144,24 +144,23 @@ const (
 
 // keepVersionBeforeGrowth returns the previous version of a growing file if that version must stay shared for now,
 // because downloads of it may still be running.
-func (a *addJob) keepVersionBeforeGrowth(ctx context.Context, path string, now disk.Identity) (h catalog.HashedFile, ok bool) {
-	if a.updatedKey == 0 || a.watch == nil || time.Since(time.Unix(0, now.Mtime)) > growthRest {
+func (hs *hasher) keepVersionBeforeGrowth(ctx context.Context, path string, now disk.Identity) (h catalog.HashedFile, ok bool) {
+	if !hs.isUpdate || !hs.isWatched || time.Since(time.Unix(0, now.Mtime)) > growthRest {
 		return h, false
 	}
-	was, ok := a.previousIfOnlyGrown(ctx, path, now)
+	was, ok := hs.previousIfOnlyGrown(ctx, path, now)
 	lasts := min(time.Duration(was.Identity.Size/slowLine)*time.Second, watch.Interval)
 	if !ok || time.Since(time.Unix(0, was.Identity.Mtime)) > lasts {
 		return h, false
 	}
-	a.grows.Store(true)
+	hs.grows.Store(true)
 	return catalog.HashedFile{Path: path, Record: was, Watched: true}, true
 }
 
 // previousIfOnlyGrown returns the previous record of a file if the file has only grown since then, by data appended at
 // its end.
-func (a *addJob) previousIfOnlyGrown(ctx context.Context, path string, now disk.Identity) (was catalog.FileRecord, ok bool) {
-	ad := a.adder
-	was, ok, err := a.previousFiles.find(path)
+func (hs *hasher) previousIfOnlyGrown(ctx context.Context, path string, now disk.Identity) (was catalog.FileRecord, ok bool) {
+	was, ok, err := hs.previousFiles.find(path)
 	if err != nil || !ok || was.Modified || !was.Identity.MayHaveGrown(now) {
 		return was, false
 	}
@@ -171,16 +170,16 @@ func (a *addJob) previousIfOnlyGrown(ctx context.Context, path string, now disk.
 	}
 	defer file.Close()
 	size := was.Identity.Size
-	return was, ad.Files.CheckGroups(ctx, ad.Catalog.NewGroupCheck(was.ID, size), file, local.FirstAndLastGroup(size)) == nil
+	return was, hs.files.CheckGroups(ctx, hs.catalog.NewGroupCheck(was.ID, size), file, local.FirstAndLastGroup(size)) == nil
 }
 
 // mayShareWithoutAppended reports whether a file that has grown while it was read may be shared without the new part. A
 // scan does not share a new file in this way, because another program may still be copying it. A pin never does.
-func (a *addJob) mayShareWithoutAppended(ctx context.Context, path string, now disk.Identity) bool {
-	if a.updatedKey == 0 {
-		return a.backup == nil
+func (hs *hasher) mayShareWithoutAppended(ctx context.Context, path string, now disk.Identity) bool {
+	if !hs.isUpdate {
+		return !hs.isBackup
 	}
-	_, ok := a.previousIfOnlyGrown(ctx, path, now)
+	_, ok := hs.previousIfOnlyGrown(ctx, path, now)
 	return ok
 }
 
@@ -229,13 +228,13 @@ func (a *addJob) checkAndRecordMount(local string) error {
 //
 // If the ctime has changed, a program may have edited the file and restored its modification time. So findMovedFile
 // reads the data, or samples of it, unless the system's notifications show that the file was not edited.
-func (a *addJob) findMovedFile(ctx context.Context, path string, info fs.FileInfo, open func(flag int) (*os.File, error)) (catalog.HashedFile, bool, error) {
+func (hs *hasher) findMovedFile(ctx context.Context, path string, info fs.FileInfo, open func(flag int) (*os.File, error)) (catalog.HashedFile, bool, error) {
 	now := disk.IdentityOf(info)
 	looked := time.Now()
-	if a.watch == nil || a.run == runCompare || now.Ino == 0 {
+	if !hs.isWatched || hs.isComparison || now.Ino == 0 {
 		return catalog.HashedFile{}, false, nil
 	}
-	candidates, err := a.adder.Catalog.ByInode(now)
+	candidates, err := hs.catalog.ByInode(now)
 	if err != nil {
 		return catalog.HashedFile{}, false, err
 	}
@@ -253,14 +252,14 @@ func (a *addJob) findMovedFile(ctx context.Context, path string, info fs.FileInf
 		if there, err := disk.Lstat(c.Path); c.Path == path || (err == nil && disk.IdentityOf(there).SameFile(now)) {
 			continue // the old path still exists, so this is a hard link
 		}
-		if was.Ctime != now.Ctime && (a.enter == nil || !a.adder.Watcher.OnlyMoved(c, path, now.Ctime)) {
-			if same, err := a.adder.Files.SameBytes(ctx, c.File, now, open); err != nil {
+		if was.Ctime != now.Ctime && (!hs.isNotified || !hs.watcher.OnlyMoved(c, path, now.Ctime)) {
+			if same, err := hs.files.SameBytes(ctx, c.File, now, open); err != nil {
 				return catalog.HashedFile{}, false, err
 			} else if !same {
 				continue
 			}
 		}
-		a.movedFiles.Add(1)
+		hs.movedFiles.Add(1)
 		return catalog.HashedFile{Path: path, Record: catalog.FileRecord{ID: c.ID, Identity: now.SettledInPlace(false, looked)}, Watched: true}, true, nil
 	}
 	return catalog.HashedFile{}, false, nil

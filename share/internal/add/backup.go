@@ -132,11 +132,11 @@ func (a *addJob) mergeAttrs(walked *listing.File, p *backup.Patch) (*listing.Fil
 	return merged, nil
 }
 
-// hashFileForPin is hashSingleFile for a pin.
+// hashFileForPin is recordSingleFile for a pin.
 func (a *addJob) hashFileForPin(ctx context.Context, s *report.Share, info fs.FileInfo) error {
 	e, isAdmitted := a.backup.AdmitFile(ctx, info)
 	if isAdmitted {
-		err := a.hashSingleFile(ctx, s, e.Info)
+		err := a.recordSingleFile(ctx, s, e.Info)
 		if err == nil || !a.isWorthSettingAside(ctx, err) {
 			return err
 		}

@@ -169,7 +169,7 @@ func (a *addJob) hashQueuedEntries(ctx context.Context, root *os.Root, jobs <-ch
 	files := treeOpener{root: root}
 	defer files.close()
 	for j := range jobs {
-		f, err := a.hashEntry(ctx, &files, j.entry)
+		f, err := a.hasher.hashEntry(ctx, &files, j.entry)
 		j.result <- treeResult{file: f, err: err}
 	}
 }
@@ -185,53 +185,6 @@ func (a *addJob) storeListing(ctx context.Context, f *listing.File) (content.ID,
 		return content.ID{}, err
 	}
 	return h.Record.ID, a.recorder.addToBatch(h)
-}
-
-// hashEntry returns the record of one file of the directory. If the catalog has a record of the unchanged
-// file, hashEntry does not open the file.
-func (a *addJob) hashEntry(ctx context.Context, files *treeOpener, e disk.WalkEntry) (catalog.HashedFile, error) {
-	path := filepath.Join(a.path, filepath.FromSlash(e.Local))
-	now := disk.IdentityOf(e.Info)
-
-	h, known, err := a.findAndVerifyRecord(ctx, path, now)
-	if !known && err == nil {
-		h, known, err = a.keepVersionUnlessFinishing(path)
-	}
-	if !known && err == nil {
-		h, known = a.keepVersionBeforeGrowth(ctx, path, now)
-	}
-	if known && err == nil {
-		err = a.gate.checkUnchangedFile(path, now, &h)
-	} else if err == nil {
-		err = a.gate.checkRestriction(path, now, nil)
-	}
-	if known || err != nil {
-		a.progress.Add(now.Size)
-		return h, err
-	}
-
-	open := func(flag int) (*os.File, error) { return files.open(e, flag) }
-	h, found, err := a.findMovedFile(ctx, path, e.Info, open)
-	if found || err != nil {
-		a.progress.Add(now.Size)
-	} else {
-		parallel := e.Info.Size() >= parallelFrom
-		h, err = a.hashWithRetries(ctx, path, parallel, open)
-	}
-	if err != nil {
-		return h, err
-	}
-
-	if err := a.gate.checkRestriction(path, now, &h); err != nil {
-		if found {
-			a.movedFiles.Add(-1)
-		} else {
-			a.hashedFiles.Add(-1)
-		}
-		return catalog.HashedFile{}, err
-	}
-	a.recordEditIfTimeStayed(h, e.Info)
-	return h, nil
 }
 
 // treeOpener keeps the directory of the last file open, because the next file is usually in the same one.
@@ -367,7 +320,7 @@ func (a *addJob) writeListingEntry(ctx context.Context, s *report.Share, list, a
 		}
 
 		path := filepath.Join(a.path, filepath.FromSlash(j.entry.Local))
-		a.unfinished.remove(path)
+		a.hasher.unfinished.remove(path)
 		if disk.IsGone(path) {
 			return nil
 		}

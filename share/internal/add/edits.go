@@ -9,32 +9,31 @@ import (
 
 // recordEditIfTimeStayed is called for a file that was just hashed; see watch.Lineage. It ignores errors of the catalog, after which
 // followers keep the earlier version.
-func (a *addJob) recordEditIfTimeStayed(h catalog.HashedFile, info fs.FileInfo) {
-	if a.previous.Watch == nil {
+func (hs *hasher) recordEditIfTimeStayed(h catalog.HashedFile, info fs.FileInfo) {
+	if !hs.wasWatched {
 		return
 	}
-	was, isWritten := a.findRecordBeforeWrite(h, info)
+	was, isWritten := hs.findRecordBeforeWrite(h, info)
 	if isWritten && was.ID != h.Record.ID && was.Identity.Mtime == h.Record.Identity.Mtime {
-		a.adder.Watcher.Lineage.RecordEdit(was.ID, h.Record.ID)
+		hs.watcher.Lineage.RecordEdit(was.ID, h.Record.ID)
 	}
 }
 
 // findRecordBeforeWrite returns the previous record of a file to which a program has written, under its old or new name. Making a copy
 // is no edit, because the original may be damaged.
-func (a *addJob) findRecordBeforeWrite(h catalog.HashedFile, info fs.FileInfo) (_ catalog.FileRecord, isWritten bool) {
-	watcher := a.adder.Watcher
-	isWritten = watcher.IsWritten(a.path, h.Path)
-	if was, ok, _ := a.previousFiles.find(h.Path); ok {
+func (hs *hasher) findRecordBeforeWrite(h catalog.HashedFile, info fs.FileInfo) (_ catalog.FileRecord, isWritten bool) {
+	isWritten = hs.watcher.IsWritten(hs.path, h.Path)
+	if was, ok, _ := hs.previousFiles.find(h.Path); ok {
 		return was, isWritten
 	}
 	if h.Record.Identity.Ino == 0 {
 		return catalog.FileRecord{}, false
 	}
-	candidates, _ := a.adder.Catalog.ByInode(h.Record.Identity)
+	candidates, _ := hs.catalog.ByInode(h.Record.Identity)
 	for _, c := range candidates {
 		made, isKnown := disk.BirthTime(h.Path, info)
 		isSameFile := isKnown && made.Before(c.Scanned.Add(-disk.ClockTick)) // inode numbers are reused
-		if watcher.IsWritten(a.path, c.Path) || (isWritten && isSameFile) {
+		if hs.watcher.IsWritten(hs.path, c.Path) || (isWritten && isSameFile) {
 			return c.FileRecord, true
 		}
 	}

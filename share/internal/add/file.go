@@ -8,64 +8,144 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"github.com/p2pshare/p2pshare/node/kit/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/shares/local"
+	"github.com/p2pshare/p2pshare/share/internal/shares/watch"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
+	"golang.org/x/sync/semaphore"
 )
 
-// hashSingleFile hashes the single file at a.path. If the catalog has a record of the unchanged file, it does not open
+// hasher returns the records of the files of one run, and reads a file only if no earlier record is valid for it. It owns the
+// counts of that work, and the list of unfinished files. It records nothing, and is safe for concurrent use.
+type hasher struct {
+	catalog  *catalog.Catalog
+	files    *local.Files
+	watcher  *watch.Watcher
+	progress *report.Meter
+
+	previousFiles *previousFiles
+	gate          *gate
+	warner        *warner
+	home          dataDirGuard
+
+	path         string
+	reading      *semaphore.Weighted // see task
+	writers      *writersDeadline    // see task
+	finishing    finishingFiles
+	isUpdate     bool
+	isComparison bool
+	isBackup     bool // true for a pin, which sets busy files aside
+	isWatched    bool // true if the new version is watched
+	wasWatched   bool // true if the previous version is
+	isNotified   bool // true if the watcher gets the system's notifications about the files
+
+	others      otherRecords
+	unfinished  pathList     // the files that were still being written after the wait for their writers
+	hashed      atomic.Int64 // number of hashed bytes
+	hashedFiles atomic.Int64 // number of hashed files
+	movedFiles  atomic.Int64 // number of files recognised as moved
+	grows       atomic.Bool  // true if the share keeps the previous version of a file that is still growing; another scan is then needed after growthRest
+}
+
+// hashSingleFile hashes the single file at hs.path. If the catalog has a record of the unchanged file, it does not open
 // the file.
-func (a *addJob) hashSingleFile(ctx context.Context, s *report.Share, info fs.FileInfo) error {
+func (hs *hasher) hashSingleFile(ctx context.Context, info fs.FileInfo) (catalog.HashedFile, error) {
 	// For a settable identity, hashWithRetries also compares a part of the data.
-	if now := disk.IdentityOf(info); !now.Settable() && !a.home.isInDataDir(now) {
-		h, ok, err := a.previousFiles.findUnchangedRecord(a.path, now)
+	if now := disk.IdentityOf(info); !now.Settable() && !hs.home.isInDataDir(now) {
+		h, ok, err := hs.previousFiles.findUnchangedRecord(hs.path, now)
 		if err != nil {
-			return err
+			return catalog.HashedFile{}, err
 		}
 		if ok {
-			a.progress.Add(now.Size)
-			setFileVersion(s, h.Record, info)
-			return a.recorder.addToBatch(h)
+			hs.progress.Add(now.Size)
+			return h, nil
 		}
 	}
 
-	end, err := a.acquireReadSlot(ctx, info.Size())
+	end, err := acquireReadSlot(ctx, hs.reading, info.Size())
 	if err != nil {
-		return err
+		return catalog.HashedFile{}, err
 	}
 	defer end()
 
-	if a.updatedKey != 0 && a.run != runCompare { // a scan may keep the previous version without reading the file
-		now, err := disk.Identify(a.path)
+	if hs.isUpdate && !hs.isComparison { // a scan may keep the previous version without reading the file
+		now, err := disk.Identify(hs.path)
 		if err != nil {
-			return err
+			return catalog.HashedFile{}, err
 		}
-		if h, ok := a.keepVersionBeforeGrowth(ctx, a.path, now); ok {
-			setFileVersion(s, h.Record, info)
-			return a.recorder.addToBatch(h)
+		if h, ok := hs.keepVersionBeforeGrowth(ctx, hs.path, now); ok {
+			return h, nil
 		}
-		if err := a.gate.checkRestriction(a.path, now, nil); err != nil {
-			return err
+		if err := hs.gate.checkRestriction(hs.path, now, nil); err != nil {
+			return catalog.HashedFile{}, err
 		}
 	}
 
-	open := func(flag int) (*os.File, error) { return osfile.OpenFile(a.path, flag, 0) }
-	h, err := a.hashWithRetries(ctx, a.path, true, open)
-	if err == nil && !a.isTypedByUser() {
-		err = a.gate.checkRestriction(a.path, h.Record.Identity, &h)
+	open := func(flag int) (*os.File, error) { return osfile.OpenFile(hs.path, flag, 0) }
+	h, err := hs.hashWithRetries(ctx, hs.path, true, open)
+	if err == nil && !hs.gate.isTyped {
+		err = hs.gate.checkRestriction(hs.path, h.Record.Identity, &h)
 	}
 	if err != nil {
-		return err
+		return catalog.HashedFile{}, err
 	}
 
-	setFileVersion(s, h.Record, info)
-	return a.recorder.addToBatch(h)
+	return h, nil
+}
+
+// hashEntry returns the record of one file of the directory. If the catalog has a record of the unchanged
+// file, hashEntry does not open the file.
+func (hs *hasher) hashEntry(ctx context.Context, files *treeOpener, e disk.WalkEntry) (catalog.HashedFile, error) {
+	path := filepath.Join(hs.path, filepath.FromSlash(e.Local))
+	now := disk.IdentityOf(e.Info)
+
+	h, known, err := hs.findAndVerifyRecord(ctx, path, now)
+	if !known && err == nil {
+		h, known, err = hs.keepVersionUnlessFinishing(path)
+	}
+	if !known && err == nil {
+		h, known = hs.keepVersionBeforeGrowth(ctx, path, now)
+	}
+	if known && err == nil {
+		err = hs.gate.checkUnchangedFile(path, now, &h)
+	} else if err == nil {
+		err = hs.gate.checkRestriction(path, now, nil)
+	}
+	if known || err != nil {
+		hs.progress.Add(now.Size)
+		return h, err
+	}
+
+	open := func(flag int) (*os.File, error) { return files.open(e, flag) }
+	h, found, err := hs.findMovedFile(ctx, path, e.Info, open)
+	if found || err != nil {
+		hs.progress.Add(now.Size)
+	} else {
+		parallel := e.Info.Size() >= parallelFrom
+		h, err = hs.hashWithRetries(ctx, path, parallel, open)
+	}
+	if err != nil {
+		return h, err
+	}
+
+	if err := hs.gate.checkRestriction(path, now, &h); err != nil {
+		if found {
+			hs.movedFiles.Add(-1)
+		} else {
+			hs.hashedFiles.Add(-1)
+		}
+		return catalog.HashedFile{}, err
+	}
+	hs.recordEditIfTimeStayed(h, e.Info)
+	return h, nil
 }
 
 // setFileVersion sets the content ID, the size and the time of a share that is a single file.
@@ -78,16 +158,16 @@ func setFileVersion(s *report.Share, f catalog.FileRecord, info fs.FileInfo) {
 // findAndVerifyRecord is like findUnchangedRecord, but also looks for changes that the identity of a file does not show. The
 // identity can hide a change on a disk where programs can restore all times of a file. There, a scan relies on the system's
 // notifications, and other jobs usually read a part of the file.
-func (a *addJob) findAndVerifyRecord(ctx context.Context, path string, now disk.Identity) (catalog.HashedFile, bool, error) {
-	h, ok, err := a.previousFiles.findUnchangedRecord(path, now)
+func (hs *hasher) findAndVerifyRecord(ctx context.Context, path string, now disk.Identity) (catalog.HashedFile, bool, error) {
+	h, ok, err := hs.previousFiles.findUnchangedRecord(path, now)
 	if !ok || err != nil {
 		return h, ok, err
 	}
-	return a.verifyRecord(ctx, a.previous.Key, h)
+	return hs.verifyRecord(ctx, hs.previousFiles.key, h)
 }
 
 // verifyRecord does that for the file h of the record with this key.
-func (a *addJob) verifyRecord(ctx context.Context, key catalog.Key, h catalog.HashedFile) (catalog.HashedFile, bool, error) {
+func (hs *hasher) verifyRecord(ctx context.Context, key catalog.Key, h catalog.HashedFile) (catalog.HashedFile, bool, error) {
 	path := h.Path
 	now := h.Record.Identity
 	if !now.Settable() {
@@ -96,11 +176,11 @@ func (a *addJob) verifyRecord(ctx context.Context, key catalog.Key, h catalog.Ha
 
 	groups := local.SampleGroups(now.Size)
 	switch {
-	case a.enter != nil:
-		return h, !a.adder.Watcher.Edited(a.path, path), nil
-	case path != a.path && now.Ctime == 0:
+	case hs.isNotified:
+		return h, !hs.watcher.Edited(hs.path, path), nil
+	case path != hs.path && now.Ctime == 0:
 		return h, true, nil // trust the identity: this system has no ctime, and reading a part of each file would take too long
-	case path != a.path:
+	case path != hs.path:
 		groups = local.FirstAndLastGroup(now.Size)
 	}
 
@@ -111,14 +191,14 @@ func (a *addJob) verifyRecord(ctx context.Context, key catalog.Key, h catalog.Ha
 	defer file.Close()
 
 	f := catalog.File{FileRecord: h.Record, Path: path, Share: key}
-	err = a.adder.Files.Compare(ctx, &f, file, now, groups)
+	err = hs.files.Compare(ctx, &f, file, now, groups)
 	return h, err == nil, ctx.Err()
 }
 
 // reuseRecordIfSameData returns the record of a file if only its ctime has changed, but not its data. Otherwise it
 // returns catalog.ErrChanged.
-func (a *addJob) reuseRecordIfSameData(ctx context.Context, path string, file *os.File, now disk.Identity) (catalog.HashedFile, error) {
-	f, ok, err := a.previousFiles.find(path)
+func (hs *hasher) reuseRecordIfSameData(ctx context.Context, path string, file *os.File, now disk.Identity) (catalog.HashedFile, error) {
+	f, ok, err := hs.previousFiles.find(path)
 	if err != nil {
 		return catalog.HashedFile{}, err
 	}
@@ -126,37 +206,37 @@ func (a *addJob) reuseRecordIfSameData(ctx context.Context, path string, file *o
 		return catalog.HashedFile{}, catalog.ErrChanged
 	}
 
-	h := catalog.File{FileRecord: f, Path: path, Share: a.previous.Key}
+	h := catalog.File{FileRecord: f, Path: path, Share: hs.previousFiles.key}
 	switch {
 	case f.Identity == now: // findAndVerifyRecord has doubted the identity, because programs can restore it on this disk
-		err = a.adder.Files.Compare(ctx, &h, file, now, local.AllGroups(now.Size))
+		err = hs.files.Compare(ctx, &h, file, now, local.AllGroups(now.Size))
 	case f.Identity.Ctime == disk.CtimeUnknown:
-		err = a.adder.Files.VerifyWholeFile(ctx, &h, file, now)
+		err = hs.files.VerifyWholeFile(ctx, &h, file, now)
 	default:
-		err = a.adder.Files.CheckOpenFile(ctx, &h, file, now, true)
+		err = hs.files.CheckOpenFile(ctx, &h, file, now, true)
 	}
 	if errors.Is(err, report.ErrModified) || errors.Is(err, catalog.ErrNoOutboard) {
 		return catalog.HashedFile{}, catalog.ErrChanged
 	}
 
-	a.progress.Add(now.Size)
-	return catalog.HashedFile{Path: path, Record: h.FileRecord, Watched: a.watch != nil}, err
+	hs.progress.Add(now.Size)
+	return catalog.HashedFile{Path: path, Record: h.FileRecord, Watched: hs.isWatched}, err
 }
 
 // hashTries is the maximum number of times that hashWithRetries reads a file that changes while it is being read.
 const hashTries = 3
 
-func (a *addJob) hashWithRetries(ctx context.Context, path string, parallel bool, open func(flag int) (*os.File, error)) (catalog.HashedFile, error) {
+func (hs *hasher) hashWithRetries(ctx context.Context, path string, parallel bool, open func(flag int) (*os.File, error)) (catalog.HashedFile, error) {
 	for try := 1; ; try++ {
-		h, err := a.openAndHashFile(ctx, path, parallel, open)
+		h, err := hs.openAndHashFile(ctx, path, parallel, open)
 		for errors.Is(err, errChangedDuringWait) { // ends with writersWaitMax
-			h, err = a.openAndHashFile(ctx, path, parallel, open)
+			h, err = hs.openAndHashFile(ctx, path, parallel, open)
 		}
-		if err == nil && a.watch != nil && a.hashedFiles.Load() <= restlessPerScan {
-			a.adder.Files.KeepIfRestless(ctx, h)
+		if err == nil && hs.isWatched && hs.hashedFiles.Load() <= restlessPerScan {
+			hs.files.KeepIfRestless(ctx, h)
 		}
 
-		mayRetry := try < hashTries && a.updatedKey == 0 // a scan does not hash the file again, because the next scan will
+		mayRetry := try < hashTries && !hs.isUpdate // a scan does not hash the file again, because the next scan will
 		if !mayRetry || !errors.Is(err, report.ErrModified) {
 			return h, err
 		}
@@ -164,7 +244,7 @@ func (a *addJob) hashWithRetries(ctx context.Context, path string, parallel bool
 }
 
 // openAndHashFile returns the record of a file. It hashes the file only if no existing record is valid for it.
-func (a *addJob) openAndHashFile(ctx context.Context, path string, parallel bool, open func(flag int) (*os.File, error)) (catalog.HashedFile, error) {
+func (hs *hasher) openAndHashFile(ctx context.Context, path string, parallel bool, open func(flag int) (*os.File, error)) (catalog.HashedFile, error) {
 	f, info, err := disk.OpenShared(open)
 	if err != nil {
 		return catalog.HashedFile{}, err
@@ -172,48 +252,48 @@ func (a *addJob) openAndHashFile(ctx context.Context, path string, parallel bool
 	defer f.Close()
 
 	before := disk.IdentityOf(info)
-	if a.home.isInDataDir(disk.AddNumber(before, f)) {
+	if hs.home.isInDataDir(disk.AddNumber(before, f)) {
 		return catalog.HashedFile{}, fmt.Errorf("it is in a p2pshare data directory: %w", report.ErrNotShareable)
 	}
 
-	if h, ok, err := a.findAndVerifyRecord(ctx, path, before); ok || err != nil {
-		a.progress.Add(before.Size)
+	if h, ok, err := hs.findAndVerifyRecord(ctx, path, before); ok || err != nil {
+		hs.progress.Add(before.Size)
 		return h, err
 	}
-	if a.run == runCompare && a.updatedKey == 0 {
+	if hs.isComparison && !hs.isUpdate {
 		return catalog.HashedFile{}, catalog.ErrChanged // the next run hashes the file
 	}
-	if a.run == runCompare {
-		return a.reuseRecordIfSameData(ctx, path, f, before)
+	if hs.isComparison {
+		return hs.reuseRecordIfSameData(ctx, path, f, before)
 	}
-	if h, ok, err := a.findHashInOtherRecords(ctx, path, before); ok || err != nil {
-		a.progress.Add(before.Size)
+	if h, ok, err := hs.findHashInOtherRecords(ctx, path, before); ok || err != nil {
+		hs.progress.Add(before.Size)
 		return h, err
 	}
 
-	return a.hashOpenFile(ctx, path, f, before, parallel)
+	return hs.hashOpenFile(ctx, path, f, before, parallel)
 }
 
 // hashOpenFile reads and hashes f, which had the identity before when it was opened. It returns report.ErrModified if
 // the file changes meanwhile, unless it has only grown and may be shared without the appended data.
-func (a *addJob) hashOpenFile(ctx context.Context, path string, f *os.File, before disk.Identity, parallel bool) (catalog.HashedFile, error) {
+func (hs *hasher) hashOpenFile(ctx context.Context, path string, f *os.File, before disk.Identity, parallel bool) (catalog.HashedFile, error) {
 	start := time.Now()
 	written := disk.HasWriter(f)
-	if written && a.isStillBeingWritten(ctx, path, before) {
-		a.grows.Store(true)
+	if written && hs.isStillBeingWritten(ctx, path, before) {
+		hs.grows.Store(true)
 		return catalog.HashedFile{}, errBeingWritten
 	}
-	if a.waitsForWriters() {
-		if err := a.awaitWriter(ctx, path, f, before, written); err != nil {
+	if hs.waitsForWriters() {
+		if err := hs.awaitWriter(ctx, path, f, before, written); err != nil {
 			return catalog.HashedFile{}, err
 		}
 		written = written && disk.HasWriter(f)
 	}
 
 	id, outboard, err := disk.Hash(ctx, f, before.Size, parallel, func(n int) {
-		a.hashed.Add(int64(n))
-		a.adder.Files.Hashed.Add(int64(n))
-		a.progress.Add(int64(n))
+		hs.hashed.Add(int64(n))
+		hs.files.Hashed.Add(int64(n))
+		hs.progress.Add(int64(n))
 	})
 	if err != nil && !errors.Is(err, report.ErrModified) {
 		return catalog.HashedFile{}, err
@@ -228,7 +308,7 @@ func (a *addJob) hashOpenFile(ctx context.Context, path string, f *os.File, befo
 	now := disk.IdentityOf(after)
 	changed := now != before
 	mayHaveGrown := changed && !shorter && before.MayHaveGrown(now)
-	growing := mayHaveGrown && a.mayShareWithoutAppended(ctx, path, before) && samplesStillMatch(f, id, before.Size, outboard)
+	growing := mayHaveGrown && hs.mayShareWithoutAppended(ctx, path, before) && samplesStillMatch(f, id, before.Size, outboard)
 	switch {
 	case growing:
 	case changed:
@@ -241,17 +321,17 @@ func (a *addJob) hashOpenFile(ctx context.Context, path string, f *os.File, befo
 
 	// Without a recent change, a program only has the file open, such as a database.
 	switch {
-	case a.waitsForWriters():
+	case hs.waitsForWriters():
 		if growing || (written && changedWithin(before, newFileRest)) {
-			a.unfinished.add(path)
+			hs.unfinished.add(path)
 		}
-	case a.updatedKey == 0 && a.backup == nil && (growing || (written && changedWithin(before, growthRest))):
-		a.warner.warnf("add.being_written", "%s is being written to; the version shared has %d bytes", names.Escape(path), before.Size)
+	case !hs.isUpdate && !hs.isBackup && (growing || (written && changedWithin(before, growthRest))):
+		hs.warner.warnf("add.being_written", "%s is being written to; the version shared has %d bytes", names.Escape(path), before.Size)
 	}
 
-	a.hashedFiles.Add(1)
+	hs.hashedFiles.Add(1)
 	record := catalog.FileRecord{ID: id, Identity: before.SettledInPlace(written, start)}
-	return catalog.HashedFile{Path: path, Record: record, Outboard: outboard, Watched: a.watch != nil}, nil
+	return catalog.HashedFile{Path: path, Record: record, Outboard: outboard, Watched: hs.isWatched}, nil
 }
 
 func newWrongSizeError(reported int64, moreOrFewer string) error {
@@ -268,20 +348,20 @@ const newFileRest = time.Minute
 // isStillBeingWritten is called for a file that a program has open for writing. It reports whether a scan must not share the
 // present version, because the file has changed recently. It returns false for a file that has only grown, because the previous
 // version was incomplete as well; see keepVersionBeforeGrowth.
-func (a *addJob) isStillBeingWritten(ctx context.Context, path string, now disk.Identity) bool {
-	if a.updatedKey == 0 || a.watch == nil {
+func (hs *hasher) isStillBeingWritten(ctx context.Context, path string, now disk.Identity) bool {
+	if !hs.isUpdate || !hs.isWatched {
 		return false
 	}
 
 	rest := newFileRest
-	if _, known, err := a.previousFiles.find(path); err == nil && known {
+	if _, known, err := hs.previousFiles.find(path); err == nil && known {
 		rest = growthRest
 	}
 	if !changedWithin(now, rest) {
 		return false
 	}
 
-	_, grew := a.previousIfOnlyGrown(ctx, path, now)
+	_, grew := hs.previousIfOnlyGrown(ctx, path, now)
 	return !grew
 }
 

@@ -16,6 +16,45 @@ import (
 	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
+// newTestHasher returns the hasher of a user who adds path again, after the share with the key previous.
+func newTestHasher(c *catalog.Catalog, path string, previous catalog.Key) *hasher {
+	w := watch.New(watch.Config{Catalog: c})
+	return &hasher{
+		catalog:       c,
+		files:         local.New(local.Config{Catalog: c, Watcher: w}),
+		watcher:       w,
+		progress:      report.NewMeter(nil, report.PhaseHashing),
+		previousFiles: new(newPreviousFiles(c, previous, nil, false)),
+		gate:          &gate{isTyped: true},
+		warner:        &warner{},
+		path:          path,
+	}
+}
+
+func TestHasherReadsNoFileThatAnotherRecordHas(t *testing.T) {
+	c := openCatalog(t)
+	dir := sharetest.RealPath(t, t.TempDir())
+	path := sharetest.WriteFile(t, dir, "song", "la la")
+	info, err := disk.Stat(path)
+	must(t, err)
+
+	hash := func(wantRead int64) catalog.HashedFile {
+		t.Helper()
+		hs := newTestHasher(c, path, 0)
+		h, err := hs.hashSingleFile(t.Context(), info)
+		must(t, err)
+		if want := content.Root([]byte("la la")); h.Record.ID != want || hs.hashed.Load() != wantRead {
+			t.Errorf("ID %s after %d bytes, want %s after %d", h.Record.ID, hs.hashed.Load(), want, wantRead)
+		}
+		return h
+	}
+
+	h := hash(info.Size())
+	h.Record.Identity = disk.IdentityOf(info) // the hasher doubts the times of a file that was written a moment ago
+	recordDir(t, c, dir, h)
+	hash(0)
+}
+
 // Where both times can be set back, Add reads.
 func TestAddReadsWhereTimesCanBeSetBack(t *testing.T) {
 	c, err := catalog.Open(filepath.Join(t.TempDir(), "catalog.db"))
@@ -37,11 +76,8 @@ func TestAddReadsWhereTimesCanBeSetBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := watch.New(watch.Config{Catalog: c})
-	ad := &Adder{Config: Config{Catalog: c, Watcher: w, Files: local.New(local.Config{Catalog: c, Watcher: w})}}
 	known := func() bool {
-		a := &addJob{adder: ad, path: path, previous: r, previousFiles: newPreviousFiles(c, r.Key, nil, false), progress: report.NewMeter(nil, report.PhaseHashing)}
-		_, ok, err := a.findAndVerifyRecord(t.Context(), path, now)
+		_, ok, err := newTestHasher(c, path, r.Key).findAndVerifyRecord(t.Context(), path, now)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -53,8 +89,7 @@ func TestAddReadsWhereTimesCanBeSetBack(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer f.Close()
-		a := &addJob{adder: ad, path: path, previous: r, previousFiles: newPreviousFiles(c, r.Key, nil, false), progress: report.NewMeter(nil, report.PhaseHashing)}
-		_, err = a.reuseRecordIfSameData(t.Context(), path, f, now)
+		_, err = newTestHasher(c, path, r.Key).reuseRecordIfSameData(t.Context(), path, f, now)
 		return err
 	}
 	if err := stands(); !known() || err != nil {

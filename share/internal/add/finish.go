@@ -143,7 +143,7 @@ func (ad *Adder) publishFinished(ctx context.Context, r catalog.Record, resting 
 		return err
 	}
 
-	ad.Watcher.BroadcastChange(report.Change{Share: s, Was: r.ID, Hashed: a.hashed.Load()})
+	ad.Watcher.BroadcastChange(report.Change{Share: s, Was: r.ID, Hashed: a.hasher.hashed.Load()})
 	return ad.Publisher.AnnounceLater(r.Path)
 }
 
@@ -184,10 +184,10 @@ func (files finishingFiles) isTaken(path string) bool {
 }
 
 // keepVersionUnlessFinishing returns the previous record of a file that a finishing job must not take as it is now.
-func (a *addJob) keepVersionUnlessFinishing(path string) (h catalog.HashedFile, ok bool, err error) {
-	if a.finishing == nil || a.watch != nil || a.finishing[path] != nil {
+func (hs *hasher) keepVersionUnlessFinishing(path string) (h catalog.HashedFile, ok bool, err error) {
+	if hs.finishing == nil || hs.isWatched || hs.finishing[path] != nil {
 		return h, false, nil
 	}
-	was, ok, err := a.previousFiles.find(path)
+	was, ok, err := hs.previousFiles.find(path)
 	return catalog.HashedFile{Path: path, Record: was}, ok, err
 }

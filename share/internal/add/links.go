@@ -155,26 +155,26 @@ func (a *addJob) hashRepeatedFile(ctx context.Context, files *treeOpener, j tree
 		}
 		if ok && !record.Modified && record.Identity.Size == now.Size && record.Identity.Mtime == now.Mtime {
 			h := catalog.HashedFile{Path: filepath.Join(a.path, filepath.FromSlash(j.entry.Local)), Record: record, Watched: a.watch != nil}
-			return h, a.checkRepeatedFile(&h, now)
+			return h, a.hasher.checkRepeatedFile(&h, now)
 		}
 	}
 
 	a.progress.Expect(now.Size)
-	return a.hashEntry(ctx, files, j.entry)
+	return a.hasher.hashEntry(ctx, files, j.entry)
 }
 
 // checkRepeatedFile checks the restrictions of the file's other path, as hashEntry does.
-func (a *addJob) checkRepeatedFile(h *catalog.HashedFile, now disk.Identity) error {
-	_, isUnchanged, err := a.previousFiles.findUnchangedRecord(h.Path, now)
+func (hs *hasher) checkRepeatedFile(h *catalog.HashedFile, now disk.Identity) error {
+	_, isUnchanged, err := hs.previousFiles.findUnchangedRecord(h.Path, now)
 	if err != nil {
 		return err
 	}
 	if isUnchanged {
-		return a.gate.checkUnchangedFile(h.Path, now, h)
+		return hs.gate.checkUnchangedFile(h.Path, now, h)
 	}
 
-	if err := a.gate.checkRestriction(h.Path, now, nil); err != nil {
+	if err := hs.gate.checkRestriction(h.Path, now, nil); err != nil {
 		return err
 	}
-	return a.gate.checkRestriction(h.Path, now, h)
+	return hs.gate.checkRestriction(h.Path, now, h)
 }

@@ -103,14 +103,14 @@ func forEachParallel(which []int, goroutines int, do func(int)) {
 	g.Wait()
 }
 
-// acquireReadSlot waits until the job may read a file or directory of this size. If there is no error, the caller
+// acquireReadSlot waits until a job may read a file or directory of this size; see task.reading. If there is no error, the caller
 // must call end().
-func (a *addJob) acquireReadSlot(ctx context.Context, size int64) (end func(), err error) {
-	if a.reading == nil {
+func acquireReadSlot(ctx context.Context, reading *semaphore.Weighted, size int64) (end func(), err error) {
+	if reading == nil {
 		return func() {}, nil
 	}
 	size = min(size, manyBytes)
-	return func() { a.reading.Release(size) }, a.reading.Acquire(ctx, size)
+	return func() { reading.Release(size) }, reading.Acquire(ctx, size)
 }
 
 // addFilesInBatch shares the single files whose path and name are new to the catalog, and those that are shared
@@ -241,8 +241,11 @@ func (a *addJob) hashNewSmallFile(ctx context.Context) *catalog.NewFile {
 	}
 	a.buildParts()
 	a.progress.Expect(info.Size())
-	if err := a.hashSingleFile(ctx, &s, info); err != nil || len(a.recorder.batch) != 1 || len(a.listUnfinished()) > 0 {
+	h, err := a.hasher.hashSingleFile(ctx, info)
+	if err != nil || len(a.listUnfinished()) > 0 {
 		return nil
 	}
-	return &catalog.NewFile{Record: catalog.Record{Share: s}, File: a.recorder.batch[0]}
+
+	setFileVersion(&s, h.Record, info)
+	return &catalog.NewFile{Record: catalog.Record{Share: s}, File: h}
 }

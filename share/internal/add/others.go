@@ -17,19 +17,19 @@ type otherRecords struct {
 }
 
 // iterateRecordsAbove yields the keys of the records that may have the file at path, each with its spelling of that path.
-func (a *addJob) iterateRecordsAbove(path string) iter.Seq2[catalog.Key, string] {
-	a.others.once.Do(func() {
-		a.others.keys, _ = a.adder.Catalog.KeysAround(a.path) // after an error, the files are read
+func (hs *hasher) iterateRecordsAbove(path string) iter.Seq2[catalog.Key, string] {
+	hs.others.once.Do(func() {
+		hs.others.keys, _ = hs.catalog.KeysAround(hs.path) // after an error, the files are read
 	})
 
 	return func(yield func(catalog.Key, string) bool) {
-		if len(a.others.keys) == 0 {
+		if len(hs.others.keys) == 0 {
 			return
 		}
-		for _, spelled := range a.adder.Catalog.ListSpellings(path) {
-			keys := slices.Clone(a.others.keys[spelled])
+		for _, spelled := range hs.catalog.ListSpellings(path) {
+			keys := slices.Clone(hs.others.keys[spelled])
 			for dir := range parentDirs(spelled) {
-				keys = append(keys, a.others.keys[dir]...)
+				keys = append(keys, hs.others.keys[dir]...)
 			}
 
 			for _, key := range keys {
@@ -42,14 +42,14 @@ func (a *addJob) iterateRecordsAbove(path string) iter.Seq2[catalog.Key, string]
 }
 
 // findHashInOtherRecords spares a second command from reading a file again. If any record doubts the file, it must be read.
-func (a *addJob) findHashInOtherRecords(ctx context.Context, path string, now disk.Identity) (_ catalog.HashedFile, ok bool, _ error) {
-	if a.updatedKey != 0 { // a scan has its own rules for files that are being written
+func (hs *hasher) findHashInOtherRecords(ctx context.Context, path string, now disk.Identity) (_ catalog.HashedFile, ok bool, _ error) {
+	if hs.isUpdate { // a scan has its own rules for files that are being written
 		return catalog.HashedFile{}, false, nil
 	}
-	h := catalog.HashedFile{Path: path, Record: catalog.FileRecord{Identity: now}, Watched: a.watch != nil}
+	h := catalog.HashedFile{Path: path, Record: catalog.FileRecord{Identity: now}, Watched: hs.isWatched}
 	var source catalog.Key
-	for key, spelled := range a.iterateRecordsAbove(path) {
-		was, has, err := a.adder.Catalog.File(key, spelled)
+	for key, spelled := range hs.iterateRecordsAbove(path) {
+		was, has, err := hs.catalog.File(key, spelled)
 		if err != nil {
 			return h, false, err
 		}
@@ -57,7 +57,7 @@ func (a *addJob) findHashInOtherRecords(ctx context.Context, path string, now di
 			continue
 		}
 		disagrees := source != 0 && was.ID != h.Record.ID
-		if was.Modified || disagrees || key == a.previous.Key { // the caller has not trusted the previous record
+		if was.Modified || disagrees || key == hs.previousFiles.key { // the caller has not trusted the previous record
 			return h, false, nil
 		}
 		source = key
@@ -66,5 +66,5 @@ func (a *addJob) findHashInOtherRecords(ctx context.Context, path string, now di
 	if source == 0 {
 		return h, false, nil
 	}
-	return a.verifyRecord(ctx, source, h)
+	return hs.verifyRecord(ctx, source, h)
 }

@@ -17,10 +17,34 @@ func (a *addJob) loadRules() error {
 	return a.filter.loadExclusions(a.previous)
 }
 
-// buildParts builds the parts that read and record files. It must be called after loadRules, and needs a.watch.
+// buildParts builds the parts that read and record files. It must be called after loadRules, and needs a.watch and a.backup.
 func (a *addJob) buildParts() {
 	a.previousFiles = newPreviousFiles(a.adder.Catalog, a.previous.Key, a.known, a.watch != nil)
+	a.hasher = a.newHasher()
 	a.recorder = a.newRecorder()
+}
+
+func (a *addJob) newHasher() hasher {
+	return hasher{
+		catalog:       a.adder.Catalog,
+		files:         a.adder.Files,
+		watcher:       a.adder.Watcher,
+		progress:      a.progress,
+		previousFiles: &a.previousFiles,
+		gate:          &a.gate,
+		warner:        &a.warner,
+		home:          a.home,
+		path:          a.path,
+		reading:       a.reading,
+		writers:       a.writers,
+		finishing:     a.finishing,
+		isUpdate:      a.updatedKey != 0,
+		isComparison:  a.run == runCompare,
+		isBackup:      a.backup != nil,
+		isWatched:     a.watch != nil,
+		wasWatched:    a.previous.Watch != nil,
+		isNotified:    a.enter != nil,
+	}
 }
 
 func (a *addJob) newRecorder() recorder {

@@ -369,7 +369,7 @@ func (ad *Adder) newEntryCheck(ctx context.Context, dir string, kind report.Owne
 		if err := a.gate.checkEntry(path); err != nil || isDir || !needsHashes {
 			return err
 		}
-		h, err := a.hashWithRetries(ctx, path, true, func(flag int) (*os.File, error) { return osfile.OpenFile(path, flag, 0) })
+		h, err := a.hasher.hashWithRetries(ctx, path, true, func(flag int) (*os.File, error) { return osfile.OpenFile(path, flag, 0) })
 		if err != nil {
 			return err
 		}

@@ -54,12 +54,12 @@ func (ad *Adder) Scan(ctx context.Context, path string, files []string, enter fu
 	}
 
 	result.Share = s
-	result.Hashed = a.hashed.Load()
-	result.Moved = a.movedFiles.Load()
+	result.Hashed = a.hasher.hashed.Load()
+	result.Moved = a.hasher.movedFiles.Load()
 	result.Away = a.diskMissing
 	result.News = a.problemsChanged || !a.unchanged
 	result.Divisible = s.Kind == names.KindDir && !a.linked && !a.diskMissing && len(a.watch.Mounts) == 0
-	if a.grows.Load() {
+	if a.hasher.grows.Load() {
 		result.Again = growthRest
 	}
 

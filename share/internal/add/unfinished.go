@@ -81,18 +81,18 @@ func (l *pathList) drain() []string {
 }
 
 // waitsForWriters is true only for a share that the user adds.
-func (a *addJob) waitsForWriters() bool { return a.writers != nil }
+func (hs *hasher) waitsForWriters() bool { return hs.writers != nil }
 
 // awaitWriter waits while a program writes f, which has the identity before. written is the result of disk.HasWriter. If the
 // file has changed meanwhile, awaitWriter returns errChangedDuringWait.
-func (a *addJob) awaitWriter(ctx context.Context, path string, f *os.File, before disk.Identity, written bool) error {
+func (hs *hasher) awaitWriter(ctx context.Context, path string, f *os.File, before disk.Identity, written bool) error {
 	mayBeWritten := (written && changedWithin(before, growthRest)) || mayHaveHiddenWriter(f, before)
-	if !mayBeWritten || a.writers.hasPassed() {
+	if !mayBeWritten || hs.writers.hasPassed() {
 		return nil
 	}
 
-	a.progress.SetWaits("waiting until " + names.Escape(filepath.Base(path)) + " is written")
-	defer a.progress.SetWaits("")
+	hs.progress.SetWaits("waiting until " + names.Escape(filepath.Base(path)) + " is written")
+	defer hs.progress.SetWaits("")
 
 	last := before
 	restsAt := time.Now().Add(watch.Quiet)
@@ -111,9 +111,9 @@ func (a *addJob) awaitWriter(ctx context.Context, path string, f *os.File, befor
 		if rests {
 			break
 		}
-		if a.writers.hasPassed() {
+		if hs.writers.hasPassed() {
 			if found || last != before {
-				a.unfinished.add(path)
+				hs.unfinished.add(path)
 			}
 			break
 		}
@@ -125,7 +125,7 @@ func (a *addJob) awaitWriter(ctx context.Context, path string, f *os.File, befor
 	if last == before {
 		return nil
 	}
-	a.progress.Expect(last.Size - before.Size)
+	hs.progress.Expect(last.Size - before.Size)
 	return errChangedDuringWait
 }
 
@@ -151,7 +151,7 @@ func (a *addJob) listUnfinished() (locals []string) {
 		return locals
 	}
 
-	for _, path := range a.unfinished.list() {
+	for _, path := range a.hasher.unfinished.list() {
 		local, _ := filepath.Rel(a.path, path) // both are absolute, on one volume
 		if !a.isDir {
 			local = filepath.Base(path)
