@@ -117,8 +117,7 @@ type addJob struct {
 	adder *Adder
 	task
 	progress *report.Meter
-	pinning
-	isDir bool
+	isDir    bool
 
 	previous catalog.Record // the share to replace; its Key is 0 if there is none
 	// known has the records of path that were read just before a run that only compares. Otherwise it is nil.
@@ -150,6 +149,7 @@ type addJob struct {
 	gate          gate
 	previousFiles previousFiles
 	hasher        hasher
+	patcher       patcher
 }
 
 // newJob returns a job for one run of t.
@@ -211,8 +211,8 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 	}
 
 	if a.owner.Kind == report.OwnerPin && !a.adder.Files.IsTemporary(a.path) {
-		a.backup = a.adder.Backups.Begin(a.path, a.forPin, a.progress)
-		defer a.backup.Close()
+		a.patcher = a.beginPatching()
+		defer a.patcher.backup.Close()
 	}
 
 	a.buildParts()
@@ -349,8 +349,8 @@ func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.Fil
 		return report.Share{}, errors.Join(err, a.removeNewKey(), a.adder.Publisher.DropListing(s))
 	}
 
-	if a.backup != nil {
-		a.backup.KeepCopies()
+	if a.patcher.backup != nil {
+		a.patcher.backup.KeepCopies()
 		a.adder.removeCopiesOf(old)
 	}
 	if a.hasTakenOut {
@@ -379,7 +379,7 @@ func (a *addJob) publishUnderNewKey(s report.Share) error {
 }
 
 func (a *addJob) describeRecord(s report.Share, key catalog.Key) catalog.Record {
-	return catalog.Record{Share: s, Watch: a.watch, How: a.optionsToRecord(s), Patched: a.patched, Key: key}
+	return catalog.Record{Share: s, Watch: a.watch, How: a.optionsToRecord(s), Patched: a.patcher.patched, Key: key}
 }
 
 // removeNewKey removes what the job has recorded for a share that it does not publish.
@@ -401,7 +401,7 @@ func (a *addJob) hashContent(ctx context.Context, s *report.Share, info fs.FileI
 	} else {
 		a.progress.Expect(info.Size())
 		hashFile := a.recordSingleFile
-		if a.backup != nil {
+		if a.patcher.backup != nil {
 			hashFile = a.hashFileForPin
 		}
 		err = hashFile(ctx, s, info)

@@ -18,45 +18,51 @@ import (
 // This file gives the record of a pin what stands in for the files that can't be read now; see package backup. The record has the
 // private copies. It does not have the files that are carried over, because the members have those.
 
-// pinning is the part of a job that is set only for the record of a pin.
-type pinning struct {
+// patcher records the stand-ins of one version of a pin. It owns the reading that sets files aside, and the note about them for
+// the record. The zero value is for all other jobs, and sets nothing aside.
+type patcher struct {
+	recorder *recorder
+	warner   *warner
+	options  *backup.Options
+	isDir    bool
+
 	backup  *backup.Reading
 	patched *catalog.Patched // nil: the record has exactly the user's files
 }
 
 // settleBackup returns nil if the version needs no patch.
-func (a *addJob) settleBackup(ctx context.Context) (*backup.Patch, error) {
-	if a.backup == nil {
+func (pt *patcher) settleBackup(ctx context.Context) (*backup.Patch, error) {
+	if pt.backup == nil {
 		return nil, nil
 	}
 
-	busy := slices.Clone(a.forPin.Busy)
-	p, err := a.backup.Settle(ctx)
+	busy := slices.Clone(pt.options.Busy)
+	p, err := pt.backup.Settle(ctx)
 	if err != nil || p.IsEmpty() {
 		return nil, err
 	}
 
 	for _, problem := range p.Problems {
-		a.warner.reportProblem(problem)
+		pt.warner.reportProblem(problem)
 	}
 	for _, part := range p.Parts {
 		if part.Copy == "" {
 			continue
 		}
-		if err := a.recordPrivateCopy(ctx, part); err != nil {
+		if err := pt.recordPrivateCopy(ctx, part); err != nil {
 			return nil, err
 		}
 	}
 
-	a.patched = &catalog.Patched{Copies: a.backup.Copies(), HasGaps: len(p.Gaps) > 0, Busy: busy}
-	if !a.isDir {
-		a.patched.Original = p.Original.String()
+	pt.patched = &catalog.Patched{Copies: pt.backup.Copies(), HasGaps: len(p.Gaps) > 0, Busy: busy}
+	if !pt.isDir {
+		pt.patched.Original = p.Original.String()
 	}
 	return p, nil
 }
 
 // recordPrivateCopy also sets the ID of part.
-func (a *addJob) recordPrivateCopy(ctx context.Context, part *backup.Part) error {
+func (pt *patcher) recordPrivateCopy(ctx context.Context, part *backup.Part) error {
 	f, info, err := disk.OpenSharedPath(part.Copy)
 	if err != nil {
 		return err
@@ -68,12 +74,12 @@ func (a *addJob) recordPrivateCopy(ctx context.Context, part *backup.Part) error
 		return err
 	}
 	part.ID = id
-	return a.recorder.addToBatch(catalog.HashedFile{Path: part.Copy, Record: catalog.FileRecord{ID: id, Identity: disk.IdentityOf(info)}, Outboard: outboard})
+	return pt.recorder.addToBatch(catalog.HashedFile{Path: part.Copy, Record: catalog.FileRecord{ID: id, Identity: disk.IdentityOf(info)}, Outboard: outboard})
 }
 
 // patchListing returns the listing and the attributes of a directory with its patch, if it needs one.
 func (a *addJob) patchListing(ctx context.Context, s *report.Share, list, attrs *listing.File) (_, _ *listing.File, _ error) {
-	p, err := a.settleBackup(ctx)
+	p, err := a.patcher.settleBackup(ctx)
 	if p == nil {
 		return list, attrs, err
 	}
@@ -134,19 +140,19 @@ func (a *addJob) mergeAttrs(walked *listing.File, p *backup.Patch) (*listing.Fil
 
 // hashFileForPin is recordSingleFile for a pin.
 func (a *addJob) hashFileForPin(ctx context.Context, s *report.Share, info fs.FileInfo) error {
-	e, isAdmitted := a.backup.AdmitFile(ctx, info)
+	e, isAdmitted := a.patcher.backup.AdmitFile(ctx, info)
 	if isAdmitted {
 		err := a.recordSingleFile(ctx, s, e.Info)
-		if err == nil || !a.isWorthSettingAside(ctx, err) {
+		if err == nil || !a.patcher.isWorthSettingAside(ctx, err) {
 			return err
 		}
-		a.backup.SetAside(e, err)
+		a.patcher.backup.SetAside(e, err)
 	}
 	if a.run == runCompare {
 		return catalog.ErrChanged
 	}
 
-	p, err := a.settleBackup(ctx)
+	p, err := a.patcher.settleBackup(ctx)
 	if err != nil {
 		return err
 	}
@@ -158,11 +164,11 @@ func (a *addJob) hashFileForPin(ctx context.Context, s *report.Share, info fs.Fi
 }
 
 // isWorthSettingAside reports whether a file of a pin could not be read for a reason that may pass.
-func (a *addJob) isWorthSettingAside(ctx context.Context, err error) bool {
+func (pt *patcher) isWorthSettingAside(ctx context.Context, err error) bool {
 	_, isRestricted := errors.AsType[*restrictedError](err)
 	isOfJob := ctx.Err() != nil || errors.Is(err, catalog.ErrChanged)
 	isLasting := isRestricted || errors.Is(err, fs.ErrNotExist) || errors.Is(err, report.ErrNotShareable)
-	return a.backup != nil && !isOfJob && !isLasting
+	return pt.backup != nil && !isOfJob && !isLasting
 }
 
 func (ad *Adder) removeCopiesOf(r catalog.Record) {

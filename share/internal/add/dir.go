@@ -263,8 +263,8 @@ func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, queue *
 		w.Disk = a.checkAndRecordMount
 	}
 
-	if a.backup != nil {
-		if err := a.backup.Attach(ctx, w); err != nil {
+	if a.patcher.backup != nil {
+		if err := a.patcher.backup.Attach(ctx, w); err != nil {
 			return err
 		}
 	}
@@ -325,8 +325,8 @@ func (a *addJob) writeListingEntry(ctx context.Context, s *report.Share, list, a
 			return nil
 		}
 
-		if a.isWorthSettingAside(ctx, r.err) {
-			a.backup.SetAside(j.entry, r.err)
+		if a.patcher.isWorthSettingAside(ctx, r.err) {
+			a.patcher.backup.SetAside(j.entry, r.err)
 			return nil
 		}
 

@@ -17,7 +17,7 @@ func (a *addJob) loadRules() error {
 	return a.filter.loadExclusions(a.previous)
 }
 
-// buildParts builds the parts that read and record files. It must be called after loadRules, and needs a.watch and a.backup.
+// buildParts builds the parts that read and record files. It must be called after loadRules, and needs a.watch and a.patcher.
 func (a *addJob) buildParts() {
 	a.previousFiles = newPreviousFiles(a.adder.Catalog, a.previous.Key, a.known, a.watch != nil)
 	a.hasher = a.newHasher()
@@ -40,7 +40,7 @@ func (a *addJob) newHasher() hasher {
 		finishing:     a.finishing,
 		isUpdate:      a.updatedKey != 0,
 		isComparison:  a.run == runCompare,
-		isBackup:      a.backup != nil,
+		isBackup:      a.patcher.backup != nil,
 		isWatched:     a.watch != nil,
 		wasWatched:    a.previous.Watch != nil,
 		isNotified:    a.enter != nil,
@@ -56,5 +56,16 @@ func (a *addJob) newRecorder() recorder {
 		isWatched:     a.watch != nil,
 		isComparison:  a.run == runCompare,
 		keepsOneBatch: a.limits != nil,
+	}
+}
+
+// beginPatching returns the patcher of a pin. The caller must close its backup.
+func (a *addJob) beginPatching() patcher {
+	return patcher{
+		recorder: &a.recorder,
+		warner:   &a.warner,
+		options:  a.forPin,
+		isDir:    a.isDir,
+		backup:   a.adder.Backups.Begin(a.path, a.forPin, a.progress),
 	}
 }
