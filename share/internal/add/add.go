@@ -131,16 +131,8 @@ type addJob struct {
 	watch  *catalog.WatchRecord
 	limits *scanLimits // the files that a scan visits; nil: all
 
-	ignores         *disk.IgnoreFiles // ignore files that the walk has applied; nil for a single file
-	previousListing *previousListing  // previous version of the directory, opened when needed; used only by the goroutine of the walk
-	unchanged       bool              // true if the shared files have not changed
-	problemsChanged bool              // true if only the list of problems has changed
-	diskMissing     bool              // true if a disk that was mounted in the directory is missing
-	hasTakenOut     bool              // true if a rule leaves out a file of the previous version
-	linked          bool              // true if the walk has followed a symbolic link to a directory in the share
-
-	links    map[string]string // see disk.Walker.Links
-	repeated linkedFiles
+	unchanged       bool // true if the shared files have not changed
+	problemsChanged bool // true if only the list of problems has changed
 
 	warner        warner
 	recorder      recorder
@@ -150,6 +142,7 @@ type addJob struct {
 	previousFiles previousFiles
 	hasher        hasher
 	patcher       patcher
+	walk          treeWalk
 }
 
 // newJob returns a job for one run of t.
@@ -199,7 +192,6 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 	}
 
 	if a.watch != nil {
-		a.watch.HowAdded = a.describeOptions()
 		a.watch.Disk = catalog.MarkDisk(a.path, info)
 	}
 	if info.IsDir() {
@@ -216,6 +208,10 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 	}
 
 	a.buildParts()
+	if a.watch != nil {
+		a.watch.HowAdded = a.describeOptions()
+	}
+
 	if a.limits != nil {
 		return a.publishChangedFiles(ctx, s)
 	}
@@ -353,7 +349,7 @@ func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.Fil
 		a.patcher.backup.KeepCopies()
 		a.adder.removeCopiesOf(old)
 	}
-	if a.hasTakenOut {
+	if a.walk.hasTakenOut {
 		if err := a.adder.Catalog.RevokeVersions(old); err != nil {
 			a.warner.warnf("", "other devices may still seed the files that are left out now: %v", err)
 		}
@@ -433,7 +429,7 @@ func (a *addJob) keepPreviousShare(s report.Share) (report.Share, error) {
 
 	a.problemsChanged = !slices.Equal(old.Problems, s.Problems) || old.ProblemCount != s.ProblemCount
 	watched := a.watch != nil && old.Watch != nil // false if this is the refresh of a share that is not watched
-	isRecordCurrent := !a.problemsChanged && !a.gate.isFirstRefreshAfterUpgrade() && a.hasRecordedWalk(old.HowAdded())
+	isRecordCurrent := !a.problemsChanged && !a.gate.isFirstRefreshAfterUpgrade() && a.walk.hasRecordedWalk(old.HowAdded())
 	if isRecordCurrent && (!watched || hasSameSurroundings(old.Watch, a.watch)) {
 		return old.Share, nil
 	}
@@ -447,7 +443,7 @@ func (a *addJob) keepPreviousShare(s report.Share) (report.Share, error) {
 		r.ProblemCount = s.ProblemCount
 		if how := r.HowAdded(); how != nil {
 			how.ByPlace = true
-			a.recordWalk(how)
+			a.walk.recordWalk(how)
 		}
 		if watched && r.Watch != nil {
 			r.Watch.Disk = a.watch.Disk

@@ -3,10 +3,8 @@ package add
 import (
 	"cmp"
 	"context"
-	"errors"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -104,7 +102,7 @@ func (a *addJob) compareDir(ctx context.Context, s *report.Share, root *os.Root)
 
 // checkSameLinks returns catalog.ErrChanged unless the walk has found these links. The listing must be unchanged.
 func (a *addJob) checkSameLinks(s *report.Share, previous []symlinks.Link) error {
-	if len(a.links)+len(previous) == 0 {
+	if len(a.walk.links)+len(previous) == 0 {
 		return nil
 	}
 
@@ -114,7 +112,7 @@ func (a *addJob) checkSameLinks(s *report.Share, previous []symlinks.Link) error
 	}
 	defer list.Close()
 
-	links, err := selectLinks(s, list, a.links)
+	links, err := selectLinks(s, list, a.walk.links)
 	if err != nil || !slices.Equal(links, previous) {
 		return catalog.ErrChanged
 	}
@@ -181,41 +179,6 @@ func (hs *hasher) mayShareWithoutAppended(ctx context.Context, path string, now 
 	}
 	_, ok := hs.previousIfOnlyGrown(ctx, path, now)
 	return ok
-}
-
-// checkAndRecordMount records the disk that is mounted at a path in a watched directory. It returns an error if the
-// earlier disk was replaced by one without the shared files, because the user has not asked to share the new
-// disk.
-func (a *addJob) checkAndRecordMount(local string) error {
-	at := filepath.Join(a.path, filepath.FromSlash(local))
-	info, err := disk.Stat(at)
-	if err != nil {
-		return err
-	}
-	dev := disk.IdentityOf(info).Dev
-	id := disk.VolumeID(at, dev)
-	before := a.updatedKey != 0 && a.previous.Watch != nil && slices.Contains(a.previous.Watch.Mounts, local)
-	if was := a.watch.MountIDs[local]; before && (was != id || id == "") {
-		r := a.previous
-		r.Path = at
-		there := false
-		err := error(nil)
-		if was == "" || id == "" {
-			there, err = a.adder.Catalog.MayBeSameDisk(r, dev)
-		} else {
-			there, _, err = a.adder.Catalog.AnyFileUnchanged(r)
-		}
-		if err != nil {
-			return err
-		}
-		if !there {
-			return errors.New("another disk is mounted there, without the shared files")
-		}
-	}
-	if id != "" {
-		a.watch.MountIDs[local] = id
-	}
-	return nil
 }
 
 // A file that was moved within a watched share, or from another watched share, is not read again: it is

@@ -86,7 +86,7 @@ func (a *addJob) patchListing(ctx context.Context, s *report.Share, list, attrs 
 	if err := errors.Join(list.Flush(), attrs.Flush()); err != nil {
 		return nil, nil, err
 	}
-	maps.Copy(a.links, p.Links)
+	maps.Copy(a.walk.links, p.Links)
 
 	for _, part := range p.Parts {
 		if part.Kind == names.KindFile {

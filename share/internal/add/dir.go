@@ -3,14 +3,10 @@ package add
 import (
 	"context"
 	"errors"
-	"maps"
 	"os"
 	"path/filepath"
 	"runtime"
-	"slices"
-	"time"
 
-	"github.com/p2pshare/p2pshare/node/kit/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/listing"
@@ -71,13 +67,13 @@ func (a *addJob) hashDir(ctx context.Context, s *report.Share) error {
 		return err
 	}
 
-	if len(a.links) > 0 {
+	if len(a.walk.links) > 0 {
 		plain := attrs
 		attrs, err = a.createListing()
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(writeLinks(s, list, plain, attrs, a.links), attrs.Flush()); err != nil {
+		if err := errors.Join(writeLinks(s, list, plain, attrs, a.walk.links), attrs.Flush()); err != nil {
 			return err
 		}
 		a.warnOfUnlistedLinks(attrs.Links())
@@ -111,20 +107,13 @@ func (a *addJob) hashTreeIntoListing(ctx context.Context, s *report.Share, root 
 	if info, err := disk.StatIn(root, "."); err == nil {
 		attrs.BeginAttrs(disk.DirAttrs(disk.AttrsRoot, info.Mode()))
 	}
-	a.links = map[string]string{}
-	a.repeated = linkedFiles{}
-	a.ignores = disk.NewIgnoreFiles()
-	if a.limits != nil {
-		maps.Copy(a.ignores.Sizes, a.previous.Watch.Ignores) // the walk does not reach all of them
-	} else {
-		a.previousFiles.beginReadingAhead()
-	}
+	a.walk.begin()
 
 	g, working := errgroup.WithContext(ctx) // the new context ends when g.Wait returns, so use ctx after that
 	queue := newTreeQueue()
 	g.Go(func() error {
 		defer queue.close()
-		if err := a.walkAndQueueEntries(working, root, queue); err != nil {
+		if err := a.walk.walkAndQueueEntries(working, root, queue); err != nil {
 			return err
 		}
 		return queue.flush(working)
@@ -153,15 +142,7 @@ func (a *addJob) hashTreeIntoListing(ctx context.Context, s *report.Share, root 
 	if err := errors.Join(g.Wait(), attrs.EndAttrs()); err != nil {
 		return err
 	}
-	if err := a.checkIgnoresUnchanged(ctx, root); err != nil {
-		return err
-	}
-
-	if a.watch != nil {
-		a.recordWalk(&a.watch.HowAdded)
-	}
-	a.warnOfFindings()
-	return nil
+	return a.walk.finish(ctx, root)
 }
 
 // hashQueuedEntries hashes files until jobs is closed. The error of a file is a part of its result.
@@ -217,85 +198,6 @@ func (t *treeOpener) close() {
 		t.in.Close()
 		t.in = nil
 	}
-}
-
-// walkAndQueueEntries walks the directory root, and passes each entry that is shared to queueEntry.
-func (a *addJob) walkAndQueueEntries(ctx context.Context, root *os.Root, queue *treeQueue) error {
-	defer func() {
-		if a.previousListing != nil {
-			a.previousListing.close()
-		}
-	}()
-
-	w, err := a.filter.newWalker(root)
-	if err != nil {
-		return err
-	}
-	w.Problem = a.warner.reportProblem
-	w.Ignores = a.ignores
-	w.Links = a.links
-	w.Visit = func(e disk.WalkEntry) error { return a.queueEntry(ctx, e, queue) }
-	if a.updatedKey != 0 && a.owner.IsZero() { // a comparison must walk as Record has, which keeps nothing
-		w.Keep = func(l disk.UnreadableEntry) (bool, error) { return a.keepPreviousEntries(ctx, queue, l) }
-	}
-	if a.limits != nil {
-		w.Only = func(dir string) []string { return a.limits.names[dir] }
-	}
-	if a.enter != nil {
-		w.Enter = func(local string) { a.enter(filepath.Join(a.path, filepath.FromSlash(local))) }
-	}
-	w.Meant = a.gate.checkSubdirectory
-	if a.run != runCompare && a.previous.Own && a.owner.IsZero() {
-		w.Omitted = func(local string) {
-			a.hasTakenOut = a.hasTakenOut || hasPath(a.adder.Catalog, a.previous.Key, filepath.Join(a.path, filepath.FromSlash(local)))
-		}
-	}
-
-	wasWatched := a.updatedKey != 0 && a.previous.Watch != nil
-	if wasWatched {
-		w.Mounted = a.previous.Watch.Mounts
-	}
-	if a.watch != nil {
-		a.watch.MountIDs = map[string]string{}
-		if wasWatched {
-			maps.Copy(a.watch.MountIDs, a.previous.Watch.MountIDs)
-		}
-		w.Disk = a.checkAndRecordMount
-	}
-
-	if a.patcher.backup != nil {
-		if err := a.patcher.backup.Attach(ctx, w); err != nil {
-			return err
-		}
-	}
-
-	err = w.Walk(ctx)
-	a.linked = w.HasLinkedDirs()
-	if err == nil && w.HiddenCount > 0 {
-		a.warner.warnOfHidden(w.HiddenCount, a.owner.Kind)
-	}
-	if a.watch != nil {
-		slices.Sort(w.Mounts)
-		a.watch.Mounts = w.Mounts
-		a.diskMissing = w.Away
-	}
-	return err
-}
-
-// queueEntry passes a file to the hashers, and any entry to the listing.
-func (a *addJob) queueEntry(ctx context.Context, e disk.WalkEntry, queue *treeQueue) error {
-	j := treeJob{entry: e, result: make(chan treeResult, 1)}
-	if !e.Dir && a.run != runCompare {
-		j.earlier = a.repeated.listEarlierPaths(e)
-	}
-
-	if e.Dir {
-		j.result <- treeResult{}
-	} else if len(j.earlier) == 0 {
-		a.progress.Expect(e.Info.Size())
-		j.needsHasher = true
-	}
-	return queue.add(ctx, j)
 }
 
 // writeListingEntry waits for the hash of one entry and writes it to the listing. If a file can't be read, or keeps
@@ -374,34 +276,4 @@ func (a *addJob) writeAndRecordFile(s *report.Share, list, attrs *listing.File, 
 		}
 	}
 	return list.Write(e)
-}
-
-// Editors truncate a file before they write it, or replace it. An ignore file that is read at that moment
-// would exclude nothing. Therefore a job publishes nothing if an ignore file has changed since it was read.
-// If an ignore file is now shorter than in the last version of a watched share, a scan waits a moment, and
-// checks the file again.
-
-const (
-	// ignoreLess is how long a scan waits before it applies an ignore file that has become shorter or was
-	// deleted.
-	ignoreLess = 2 * time.Second
-	// ignoreTries is the maximum number of attempts to read a directory whose ignore files keep changing.
-	ignoreTries = 5
-)
-
-// checkIgnoresUnchanged returns disk.ErrIgnoreChanged if an ignore file has changed since it was read.
-func (a *addJob) checkIgnoresUnchanged(ctx context.Context, root *os.Root) error {
-	if a.watch != nil {
-		a.watch.Ignores = maps.Clone(a.ignores.Sizes)
-	}
-	if err := a.ignores.CheckUnchanged(ctx, root); err != nil {
-		return err
-	}
-
-	wasWatched := a.updatedKey != 0 && a.previous.Watch != nil
-	if !wasWatched || !a.ignores.Shrunk(a.previous.Watch.Ignores) {
-		return nil
-	}
-	chans.Await(ctx, time.After(ignoreLess))
-	return a.ignores.CheckUnchanged(ctx, root)
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"os"
 	"path/filepath"
-	"reflect"
 	"slices"
 
 	"github.com/p2pshare/p2pshare/node"
@@ -156,23 +155,6 @@ func (f *filter) describeOwnExclusion() catalog.Exclusion {
 	return exclusion.WithMark(catalog.Exclusion{Dir: f.path, Patterns: f.exclude, Places: f.places})
 }
 
-// hasRecordedWalk reports whether recordWalk would leave how as it is.
-func (a *addJob) hasRecordedWalk(how *catalog.HowAdded) bool {
-	if how == nil {
-		return true
-	}
-	now := *how
-	a.recordWalk(&now)
-	return reflect.DeepEqual(now, *how)
-}
-
-// recordWalk stores the exclusions that the job has applied, and the links that it has found.
-func (a *addJob) recordWalk(how *catalog.HowAdded) {
-	how.Places = a.filter.places
-	how.Inherited, _ = a.filter.splitInherited()
-	how.Links = a.listLinksToRecord()
-}
-
 // splitInherited returns the applied exclusions for the record itself, and those for Catalog.SetMoreInherited.
 func (f *filter) splitInherited() (first, more []catalog.Exclusion) {
 	all := f.rules.ListInherited()
@@ -184,13 +166,6 @@ func (f *filter) splitInherited() (first, more []catalog.Exclusion) {
 func (f *filter) storeMoreInherited(key catalog.Key) error {
 	_, more := f.splitInherited()
 	return f.catalog.SetMoreInherited(key, more)
-}
-
-// warnOfFindings is called after a complete walk.
-func (a *addJob) warnOfFindings() {
-	for _, m := range a.filter.findings.Describe() {
-		a.warner.warn(m)
-	}
 }
 
 // walkQuietly walks the directory of the job, and ignores its problems. prepare sets the functions of the walker that the caller needs.

@@ -22,7 +22,7 @@ import (
 // applyExclusionsToOthers takes what the share of the job excludes out of the shares, offers and links at, above and below it.
 // A pin keeps its version.
 func (a *addJob) applyExclusionsToOthers(ctx context.Context) {
-	hasRules := len(a.options.Exclude) > 0 || (a.ignores != nil && len(a.ignores.Sizes) > 0)
+	hasRules := len(a.options.Exclude) > 0 || (a.walk.ignores != nil && len(a.walk.ignores.Sizes) > 0)
 	if !a.isDir || !hasRules {
 		return
 	}

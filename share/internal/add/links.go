@@ -51,7 +51,7 @@ func writeLinks(s *report.Share, list, from, to *listing.File, found map[string]
 // warnOfUnlistedLinks names the links of the walk that arrive neither as links nor as copies. A listing has no place for a directory
 // with nothing but links to directories, if it is itself reached through a link.
 func (a *addJob) warnOfUnlistedLinks(published []symlinks.Link) {
-	unlisted := maps.Clone(a.links)
+	unlisted := maps.Clone(a.walk.links)
 	for _, l := range published {
 		delete(unlisted, l.Path)
 	}
@@ -77,15 +77,15 @@ func listLinksExcept(attrs *listing.File, drops func(names.Path) bool) (found ma
 }
 
 // reviseLinks returns the links of a directory after a scan of some files, or nil if those in old need no change.
-func (a *addJob) reviseLinks(old *listing.File) map[string]string {
+func (tw *treeWalk) reviseLinks(old *listing.File) map[string]string {
 	found, hadVisited := listLinksExcept(old, func(p names.Path) bool {
-		_, isVisited := slices.BinarySearch(a.limits.lines, p)
+		_, isVisited := slices.BinarySearch(tw.limits.lines, p)
 		return isVisited
 	})
-	if !hadVisited && len(a.links) == 0 {
+	if !hadVisited && len(tw.links) == 0 {
 		return nil
 	}
-	maps.Copy(found, a.links)
+	maps.Copy(found, tw.links)
 	return found
 }
 
@@ -93,26 +93,26 @@ func (a *addJob) reviseLinks(old *listing.File) map[string]string {
 const recordedLinksMax = 100
 
 // listLinksToRecord returns catalog.HowAdded.Links. After a scan of some files, it may include links that are gone.
-func (a *addJob) listLinksToRecord() []string {
+func (tw *treeWalk) listLinksToRecord() []string {
 	paths := []string{}
-	if a.limits != nil {
-		paths = slices.Clone(a.previous.Watch.Links)
+	if tw.limits != nil {
+		paths = slices.Clone(tw.previous.Watch.Links)
 	}
-	if paths == nil || len(paths)+len(a.links) > recordedLinksMax {
+	if paths == nil || len(paths)+len(tw.links) > recordedLinksMax {
 		return nil
 	}
 
-	paths = slices.AppendSeq(paths, maps.Keys(a.links))
+	paths = slices.AppendSeq(paths, maps.Keys(tw.links))
 	slices.Sort(paths)
 	return slices.Compact(paths)
 }
 
 // keepPreviousLinks keeps the links at and below a path that can't be read now.
-func (a *addJob) keepPreviousLinks(l disk.UnreadableEntry) {
-	for _, link := range a.previousListing.links {
+func (tw *treeWalk) keepPreviousLinks(l disk.UnreadableEntry) {
+	for _, link := range tw.previousListing.links {
 		isInside := strings.HasPrefix(link.Path+"/", string(l.Path)+"/")
 		if isInside && !l.LeavesOut(names.Entry{Path: names.Path(link.Path), Kind: names.KindDir}) {
-			a.links[link.Path] = link.Target
+			tw.links[link.Path] = link.Target
 		}
 	}
 }

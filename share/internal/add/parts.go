@@ -22,6 +22,7 @@ func (a *addJob) buildParts() {
 	a.previousFiles = newPreviousFiles(a.adder.Catalog, a.previous.Key, a.known, a.watch != nil)
 	a.hasher = a.newHasher()
 	a.recorder = a.newRecorder()
+	a.walk = a.newTreeWalk()
 }
 
 func (a *addJob) newHasher() hasher {
@@ -56,6 +57,27 @@ func (a *addJob) newRecorder() recorder {
 		isWatched:     a.watch != nil,
 		isComparison:  a.run == runCompare,
 		keepsOneBatch: a.limits != nil,
+	}
+}
+
+func (a *addJob) newTreeWalk() treeWalk {
+	return treeWalk{
+		catalog:       a.adder.Catalog,
+		listings:      a.adder.Listings,
+		progress:      a.progress,
+		backup:        a.patcher.backup,
+		filter:        &a.filter,
+		gate:          &a.gate,
+		warner:        &a.warner,
+		previousFiles: &a.previousFiles,
+		path:          a.path,
+		owner:         a.owner,
+		previous:      &a.previous,
+		limits:        a.limits,
+		enter:         a.enter,
+		isUpdate:      a.updatedKey != 0,
+		isComparison:  a.run == runCompare,
+		watch:         a.watch,
 	}
 }
 

@@ -29,13 +29,13 @@ type previousListing struct {
 	links []symlinks.Link
 }
 
-func (a *addJob) openPreviousListing() (*previousListing, error) {
-	list, err := a.adder.Listings.Open(a.previous.ID)
+func (tw *treeWalk) openPreviousListing() (*previousListing, error) {
+	list, err := tw.listings.Open(tw.previous.ID)
 	if err != nil {
 		return nil, err
 	}
 	e := &previousListing{files: []*listing.File{list}, attrs: listing.WalkAttrs(nil)}
-	if attrs, err := a.adder.Listings.Open(a.previous.Attrs); err == nil {
+	if attrs, err := tw.listings.Open(tw.previous.Attrs); err == nil {
 		e.files, e.attrs = append(e.files, attrs), listing.WalkAttrs(attrs)
 		e.links = attrs.Links()
 	}
@@ -77,25 +77,25 @@ func (p *previousListing) entriesForUnreadablePath(l disk.UnreadableEntry) (entr
 
 // keepPreviousEntries handles a file or directory that can't be read now. The new listing gets its entries from the
 // previous version of the share. keepPreviousEntries returns false if the previous version has none.
-func (a *addJob) keepPreviousEntries(ctx context.Context, queue *treeQueue, l disk.UnreadableEntry) (anyKept bool, _ error) {
-	if a.previousListing == nil {
+func (tw *treeWalk) keepPreviousEntries(ctx context.Context, queue *treeQueue, l disk.UnreadableEntry) (anyKept bool, _ error) {
+	if tw.previousListing == nil {
 		var err error
-		a.previousListing, err = a.openPreviousListing()
+		tw.previousListing, err = tw.openPreviousListing()
 		if err != nil {
 			return false, err
 		}
 	}
-	entries, err := a.previousListing.entriesForUnreadablePath(l)
+	entries, err := tw.previousListing.entriesForUnreadablePath(l)
 	if err != nil {
 		return false, err
 	}
 	if len(entries) > 0 {
-		a.keepPreviousLinks(l)
+		tw.keepPreviousLinks(l)
 	}
 	for _, e := range entries {
-		r := treeResult{kept: &e, attrs: a.previousListing.attrs.Of(e.Path)}
+		r := treeResult{kept: &e, attrs: tw.previousListing.attrs.Of(e.Path)}
 		if e.Kind == names.KindFile {
-			r.file, err = a.previousFiles.previousFileRecord(a.path, e.Path)
+			r.file, err = tw.previousFiles.previousFileRecord(tw.path, e.Path)
 			if err != nil {
 				return false, err
 			}

@@ -133,7 +133,7 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 	if err := a.hashTreeIntoListing(ctx, &s, root, files[0], files[1]); err != nil {
 		return s, err
 	}
-	if a.warner.problems.Count > 0 || a.diskMissing || len(a.watch.Mounts) > 0 {
+	if a.warner.problems.Count > 0 || a.walk.diskMissing || len(a.watch.Mounts) > 0 {
 		return s, watch.ErrWhole
 	}
 	was, err := listings.Open(old.ID)
@@ -165,7 +165,7 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 		return s, err
 	}
 	s.LinkedSize = old.LinkedSize
-	if links := a.reviseLinks(attrs); links != nil {
+	if links := a.walk.reviseLinks(attrs); links != nil {
 		patched := files[3]
 		files[3], err = a.createListing()
 		if err != nil {

@@ -56,9 +56,9 @@ func (ad *Adder) Scan(ctx context.Context, path string, files []string, enter fu
 	result.Share = s
 	result.Hashed = a.hasher.hashed.Load()
 	result.Moved = a.hasher.movedFiles.Load()
-	result.Away = a.diskMissing
+	result.Away = a.walk.diskMissing
 	result.News = a.problemsChanged || !a.unchanged
-	result.Divisible = s.Kind == names.KindDir && !a.linked && !a.diskMissing && len(a.watch.Mounts) == 0
+	result.Divisible = s.Kind == names.KindDir && !a.walk.linked && !a.walk.diskMissing && len(a.watch.Mounts) == 0
 	if a.hasher.grows.Load() {
 		result.Again = growthRest
 	}
