@@ -13,7 +13,6 @@ import (
 
 	"github.com/p2pshare/p2pshare/node/kit/osfile"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
-	"github.com/p2pshare/p2pshare/share/internal/store/listing"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/system/spelling"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/manifest"
@@ -124,8 +123,6 @@ type addJob struct {
 	known *catalog.PathRecords
 
 	run runKind
-	// listings are the listings and attributes that the job has made. Until they are recorded, only this keeps them on the disk.
-	listings []*listing.File
 
 	// watch is the record of a watched share, or nil if the share is not watched.
 	watch  *catalog.WatchRecord
@@ -143,6 +140,7 @@ type addJob struct {
 	hasher        hasher
 	patcher       patcher
 	walk          treeWalk
+	lister        lister
 }
 
 // newJob returns a job for one run of t.
@@ -314,7 +312,7 @@ func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.Fil
 		return report.Share{}, err
 	}
 
-	defer a.discardListings()
+	defer a.lister.discardListings()
 	err = a.hashContent(ctx, &s, info)
 	if err == nil {
 		err = cmp.Or(ctx.Err(), a.checkMovedSharePublishable(s)) // the hashing of small files does not check whether ctx has ended
@@ -341,7 +339,7 @@ func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.Fil
 		err = a.publishUnderNewKey(s)
 	}
 	if err != nil {
-		a.discardListings()
+		a.lister.discardListings()
 		return report.Share{}, errors.Join(err, a.removeNewKey(), a.adder.Publisher.DropListing(s))
 	}
 
@@ -391,7 +389,7 @@ func (a *addJob) hashContent(ctx context.Context, s *report.Share, info fs.FileI
 	if s.Kind == names.KindDir {
 		a.warner.problems.First = slices.Clone(a.leftOut.First)
 		a.warner.problems.Count = a.leftOut.Count
-		err = a.hashDir(ctx, s)
+		err = a.lister.hashDir(ctx, s)
 		s.Problems = a.warner.problems.First
 		s.ProblemCount = a.warner.problems.Count
 	} else {

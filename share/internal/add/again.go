@@ -77,42 +77,42 @@ func (a *addJob) republish(s report.Share) (report.Share, error) {
 func (a *addJob) hadNoRelatedShares() bool { return a.known != nil && a.known.Alone }
 
 // compareDir is hashDir for a run that only compares. It writes nothing, so that the scans of an idle share let the disk sleep.
-func (a *addJob) compareDir(ctx context.Context, s *report.Share, root *os.Root) error {
-	list := a.adder.Listings.Compare(a.previous.ID)
-	attrs := a.adder.Listings.Compare(a.previous.Attrs)
+func (ls *lister) compareDir(ctx context.Context, s *report.Share, root *os.Root) error {
+	list := ls.listings.Compare(ls.previous.ID)
+	attrs := ls.listings.Compare(ls.previous.Attrs)
 	defer list.Close()
 	defer attrs.Close()
 	links := attrs.SkipLinks()
-	if err := a.hashTreeIntoListing(ctx, s, root, list.Lines, attrs.Lines); err != nil {
+	if err := ls.hashTreeIntoListing(ctx, s, root, list.Lines, attrs.Lines); err != nil {
 		return err
 	}
-	s.ID = a.previous.ID
-	if err := a.checkSameListing(ctx, list, s.ID); err != nil {
+	s.ID = ls.previous.ID
+	if err := ls.checkSameListing(ctx, list, s.ID); err != nil {
 		return err
 	}
-	if err := a.checkSameLinks(s, links); err != nil {
+	if err := ls.checkSameLinks(s, links); err != nil {
 		return err
 	}
 	if attrs.Lines.Size() == 0 && len(links) == 0 {
 		return nil
 	}
-	s.Attrs = a.previous.Attrs
-	return a.checkSameListing(ctx, attrs, s.Attrs)
+	s.Attrs = ls.previous.Attrs
+	return ls.checkSameListing(ctx, attrs, s.Attrs)
 }
 
 // checkSameLinks returns catalog.ErrChanged unless the walk has found these links. The listing must be unchanged.
-func (a *addJob) checkSameLinks(s *report.Share, previous []symlinks.Link) error {
-	if len(a.walk.links)+len(previous) == 0 {
+func (ls *lister) checkSameLinks(s *report.Share, previous []symlinks.Link) error {
+	if len(ls.walk.links)+len(previous) == 0 {
 		return nil
 	}
 
-	list, err := a.adder.Listings.Open(a.previous.ID)
+	list, err := ls.listings.Open(ls.previous.ID)
 	if err != nil {
 		return catalog.ErrChanged
 	}
 	defer list.Close()
 
-	links, err := selectLinks(s, list, a.walk.links)
+	links, err := selectLinks(s, list, ls.walk.links)
 	if err != nil || !slices.Equal(links, previous) {
 		return catalog.ErrChanged
 	}
@@ -120,11 +120,11 @@ func (a *addJob) checkSameLinks(s *report.Share, previous []symlinks.Link) error
 }
 
 // checkSameListing returns catalog.ErrChanged unless list is the same as the previous share's intact listing with this ID.
-func (a *addJob) checkSameListing(ctx context.Context, list *listing.Comparison, id content.ID) error {
+func (ls *lister) checkSameListing(ctx context.Context, list *listing.Comparison, id content.ID) error {
 	if !list.IsSame() {
 		return catalog.ErrChanged
 	}
-	_, err := a.checkStoredListing(ctx, id)
+	_, err := ls.checkStoredListing(ctx, id)
 	return err
 }
 

@@ -78,15 +78,15 @@ func (pt *patcher) recordPrivateCopy(ctx context.Context, part *backup.Part) err
 }
 
 // patchListing returns the listing and the attributes of a directory with its patch, if it needs one.
-func (a *addJob) patchListing(ctx context.Context, s *report.Share, list, attrs *listing.File) (_, _ *listing.File, _ error) {
-	p, err := a.patcher.settleBackup(ctx)
+func (ls *lister) patchListing(ctx context.Context, s *report.Share, list, attrs *listing.File) (_, _ *listing.File, _ error) {
+	p, err := ls.patcher.settleBackup(ctx)
 	if p == nil {
 		return list, attrs, err
 	}
 	if err := errors.Join(list.Flush(), attrs.Flush()); err != nil {
 		return nil, nil, err
 	}
-	maps.Copy(a.walk.links, p.Links)
+	maps.Copy(ls.walk.links, p.Links)
 
 	for _, part := range p.Parts {
 		if part.Kind == names.KindFile {
@@ -94,17 +94,17 @@ func (a *addJob) patchListing(ctx context.Context, s *report.Share, list, attrs 
 			s.Files++
 		}
 	}
-	list, listErr := a.mergeEntries(list, p)
-	attrs, attrsErr := a.mergeAttrs(attrs, p)
+	list, listErr := ls.mergeEntries(list, p)
+	attrs, attrsErr := ls.mergeAttrs(attrs, p)
 	return list, attrs, errors.Join(listErr, attrsErr)
 }
 
-func (a *addJob) mergeEntries(walked *listing.File, p *backup.Patch) (*listing.File, error) {
+func (ls *lister) mergeEntries(walked *listing.File, p *backup.Patch) (*listing.File, error) {
 	entries, err := walked.LoadEntries()
 	if err != nil {
 		return nil, err
 	}
-	merged, err := a.createListing()
+	merged, err := ls.createListing()
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +117,7 @@ func (a *addJob) mergeEntries(walked *listing.File, p *backup.Patch) (*listing.F
 	return merged, nil
 }
 
-func (a *addJob) mergeAttrs(walked *listing.File, p *backup.Patch) (*listing.File, error) {
+func (ls *lister) mergeAttrs(walked *listing.File, p *backup.Patch) (*listing.File, error) {
 	var lines []disk.Attrs
 	for line, err := range walked.Attrs() {
 		if err != nil {
@@ -125,7 +125,7 @@ func (a *addJob) mergeAttrs(walked *listing.File, p *backup.Patch) (*listing.Fil
 		}
 		lines = append(lines, line)
 	}
-	merged, err := a.createListing()
+	merged, err := ls.createListing()
 	if err != nil {
 		return nil, err
 	}

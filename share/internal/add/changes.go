@@ -133,28 +133,28 @@ func (r *recorder) continueUnderNewKey() error {
 }
 
 // findStoredListing returns the previous record of a listing, or of attributes, if f is the same, and the stored file is intact.
-func (a *addJob) findStoredListing(ctx context.Context, f *listing.File) (_ catalog.HashedFile, ok bool) {
-	if !a.recorder.hasSeenNoChange() { // then f is hardly the same, and would be hashed twice
+func (ls *lister) findStoredListing(ctx context.Context, f *listing.File) (_ catalog.HashedFile, ok bool) {
+	if !ls.recorder.hasSeenNoChange() { // then f is hardly the same, and would be hashed twice
 		return catalog.HashedFile{}, false
 	}
 	id, _, err := f.Hash(ctx)
 	if err != nil { // the caller gets the error again
 		return catalog.HashedFile{}, false
 	}
-	h, err := a.checkStoredListing(ctx, id)
+	h, err := ls.checkStoredListing(ctx, id)
 	return h, err == nil
 }
 
 // checkStoredListing returns the previous share's record of the listing with this ID. It returns catalog.ErrChanged if there is
 // none, or if the stored file is damaged or missing. It accepts a file whose inode or times have changed, for example because it
 // was restored from a backup.
-func (a *addJob) checkStoredListing(ctx context.Context, id content.ID) (h catalog.HashedFile, err error) {
-	h.Path = a.adder.Listings.Path(id)
-	h.Record, _, err = a.previousFiles.find(h.Path)
+func (ls *lister) checkStoredListing(ctx context.Context, id content.ID) (h catalog.HashedFile, err error) {
+	h.Path = ls.listings.Path(id)
+	h.Record, _, err = ls.previousFiles.find(h.Path)
 	if err != nil || h.Record.ID != id {
 		return h, cmp.Or(err, catalog.ErrChanged)
 	}
-	if err := a.adder.Files.CheckUnchanged(ctx, catalog.File{FileRecord: h.Record, Path: h.Path, Share: a.previous.Key}); err != nil {
+	if err := ls.files.CheckUnchanged(ctx, catalog.File{FileRecord: h.Record, Path: h.Path, Share: ls.previous.Key}); err != nil {
 		return h, cmp.Or(ctx.Err(), catalog.ErrChanged)
 	}
 	return h, nil

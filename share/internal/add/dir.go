@@ -8,6 +8,7 @@ import (
 	"runtime"
 
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/shares/local"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/listing"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
@@ -37,90 +38,113 @@ type treeResult struct {
 // parallelFrom is the size from which a file is hashed by all processors together.
 const parallelFrom = 16 << 20
 
-// hashDir walks, hashes and lists the directory at a.path concurrently.
-func (a *addJob) hashDir(ctx context.Context, s *report.Share) error {
-	root, err := os.OpenRoot(a.path)
+// lister makes the listing and the attributes of a directory. It runs the walk and the hashers, and passes their results to the
+// recorder in the order of the walk. It owns the files that it writes.
+type lister struct {
+	listings *listing.Dir
+	files    *local.Files
+	progress *report.Meter
+
+	walk          *treeWalk
+	hasher        *hasher
+	recorder      *recorder
+	patcher       *patcher
+	warner        *warner
+	previousFiles *previousFiles
+
+	path         string
+	previous     *catalog.Record
+	isUpdate     bool
+	isComparison bool
+
+	// drafts are the listings and attributes that it has made. Until they are recorded, only this keeps them on the disk.
+	drafts []*listing.File
+}
+
+// hashDir walks, hashes and lists the directory at ls.path concurrently.
+func (ls *lister) hashDir(ctx context.Context, s *report.Share) error {
+	root, err := os.OpenRoot(ls.path)
 	if err != nil {
 		return err
 	}
 	defer root.Close()
 
-	if a.run == runCompare {
-		return a.compareDir(ctx, s, root)
+	if ls.isComparison {
+		return ls.compareDir(ctx, s, root)
 	}
 
-	list, err := a.createListing()
+	list, err := ls.createListing()
 	if err != nil {
 		return err
 	}
-	attrs, err := a.createListing()
-	if err != nil {
-		return err
-	}
-
-	if err := a.hashTreeIntoListing(ctx, s, root, list, attrs); err != nil {
-		return err
-	}
-
-	list, attrs, err = a.patchListing(ctx, s, list, attrs)
+	attrs, err := ls.createListing()
 	if err != nil {
 		return err
 	}
 
-	if len(a.walk.links) > 0 {
+	if err := ls.hashTreeIntoListing(ctx, s, root, list, attrs); err != nil {
+		return err
+	}
+
+	list, attrs, err = ls.patchListing(ctx, s, list, attrs)
+	if err != nil {
+		return err
+	}
+
+	if len(ls.walk.links) > 0 {
 		plain := attrs
-		attrs, err = a.createListing()
+		attrs, err = ls.createListing()
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(writeLinks(s, list, plain, attrs, a.walk.links), attrs.Flush()); err != nil {
+		if err := errors.Join(writeLinks(s, list, plain, attrs, ls.walk.links), attrs.Flush()); err != nil {
 			return err
 		}
-		a.warnOfUnlistedLinks(attrs.Links())
+		ls.warnOfUnlistedLinks(attrs.Links())
 	}
 
-	s.ID, err = a.storeListing(ctx, list)
+	s.ID, err = ls.storeListing(ctx, list)
 	if err == nil && attrs.Size() > 0 {
-		s.Attrs, err = a.storeListing(ctx, attrs)
+		s.Attrs, err = ls.storeListing(ctx, attrs)
 	}
 	return err
 }
 
 // createListing returns an empty file for a listing or attributes, which lasts until discardListings is called.
-func (a *addJob) createListing() (*listing.File, error) {
-	f, err := a.adder.Listings.Create()
+func (ls *lister) createListing() (*listing.File, error) {
+	f, err := ls.listings.Create()
 	if err == nil {
-		a.listings = append(a.listings, f)
+		ls.drafts = append(ls.drafts, f)
 	}
 	return f, err
 }
 
-func (a *addJob) discardListings() {
-	for _, f := range a.listings {
+func (ls *lister) discardListings() {
+	for _, f := range ls.drafts {
 		f.Discard()
 	}
-	a.listings = nil
+	ls.drafts = nil
 }
 
 // hashTreeIntoListing walks the directory root, hashes and records its files, and writes its listing and its attributes.
-func (a *addJob) hashTreeIntoListing(ctx context.Context, s *report.Share, root *os.Root, list, attrs *listing.File) error {
+func (ls *lister) hashTreeIntoListing(ctx context.Context, s *report.Share, root *os.Root, list, attrs *listing.File) error {
 	if info, err := disk.StatIn(root, "."); err == nil {
 		attrs.BeginAttrs(disk.DirAttrs(disk.AttrsRoot, info.Mode()))
 	}
-	a.walk.begin()
+	ls.walk.begin()
 
 	g, working := errgroup.WithContext(ctx) // the new context ends when g.Wait returns, so use ctx after that
 	queue := newTreeQueue()
 	g.Go(func() error {
 		defer queue.close()
-		if err := a.walk.walkAndQueueEntries(working, root, queue); err != nil {
+		if err := ls.walk.walkAndQueueEntries(working, root, queue); err != nil {
 			return err
 		}
 		return queue.flush(working)
 	})
 	for range runtime.GOMAXPROCS(0) {
 		g.Go(func() error {
-			a.hashQueuedEntries(working, root, queue.toHash)
+			ls.hashQueuedEntries(working, root, queue.toHash)
 			return nil
 		})
 	}
@@ -129,10 +153,10 @@ func (a *addJob) hashTreeIntoListing(ctx context.Context, s *report.Share, root 
 		defer files.close()
 		for j := range queue.ordered {
 			if len(j.earlier) > 0 {
-				f, err := a.hashRepeatedFile(working, &files, j)
+				f, err := ls.hashRepeatedFile(working, &files, j)
 				j.result <- treeResult{file: f, err: err}
 			}
-			if err := a.writeListingEntry(working, s, list, attrs, j); err != nil {
+			if err := ls.writeListingEntry(working, s, list, attrs, j); err != nil {
 				return err
 			}
 		}
@@ -142,30 +166,30 @@ func (a *addJob) hashTreeIntoListing(ctx context.Context, s *report.Share, root 
 	if err := errors.Join(g.Wait(), attrs.EndAttrs()); err != nil {
 		return err
 	}
-	return a.walk.finish(ctx, root)
+	return ls.walk.finish(ctx, root)
 }
 
 // hashQueuedEntries hashes files until jobs is closed. The error of a file is a part of its result.
-func (a *addJob) hashQueuedEntries(ctx context.Context, root *os.Root, jobs <-chan treeJob) {
+func (ls *lister) hashQueuedEntries(ctx context.Context, root *os.Root, jobs <-chan treeJob) {
 	files := treeOpener{root: root}
 	defer files.close()
 	for j := range jobs {
-		f, err := a.hasher.hashEntry(ctx, &files, j.entry)
+		f, err := ls.hasher.hashEntry(ctx, &files, j.entry)
 		j.result <- treeResult{file: f, err: err}
 	}
 }
 
 // storeListing stores a listing, or attributes, and records it with the next batch.
-func (a *addJob) storeListing(ctx context.Context, f *listing.File) (content.ID, error) {
-	if h, ok := a.findStoredListing(ctx, f); ok {
-		return h.Record.ID, a.recorder.addToBatch(h)
+func (ls *lister) storeListing(ctx context.Context, f *listing.File) (content.ID, error) {
+	if h, ok := ls.findStoredListing(ctx, f); ok {
+		return h.Record.ID, ls.recorder.addToBatch(h)
 	}
 
 	h, err := f.Keep(ctx)
 	if err != nil {
 		return content.ID{}, err
 	}
-	return h.Record.ID, a.recorder.addToBatch(h)
+	return h.Record.ID, ls.recorder.addToBatch(h)
 }
 
 // treeOpener keeps the directory of the last file open, because the next file is usually in the same one.
@@ -202,7 +226,7 @@ func (t *treeOpener) close() {
 
 // writeListingEntry waits for the hash of one entry and writes it to the listing. If a file can't be read, or keeps
 // changing, the listing keeps the previous version of the file or leaves it out. The other files are shared.
-func (a *addJob) writeListingEntry(ctx context.Context, s *report.Share, list, attrs *listing.File, j treeJob) error {
+func (ls *lister) writeListingEntry(ctx context.Context, s *report.Share, list, attrs *listing.File, j treeJob) error {
 	var r treeResult
 	select {
 	case r = <-j.result:
@@ -210,7 +234,7 @@ func (a *addJob) writeListingEntry(ctx context.Context, s *report.Share, list, a
 		return ctx.Err()
 	}
 	if r.kept != nil {
-		return a.writeAndRecordFile(s, list, attrs, *r.kept, r.file, r.attrs)
+		return ls.writeAndRecordFile(s, list, attrs, *r.kept, r.file, r.attrs)
 	}
 
 	if r.err != nil {
@@ -221,20 +245,20 @@ func (a *addJob) writeListingEntry(ctx context.Context, s *report.Share, list, a
 			return r.err
 		}
 
-		path := filepath.Join(a.path, filepath.FromSlash(j.entry.Local))
-		a.hasher.unfinished.remove(path)
+		path := filepath.Join(ls.path, filepath.FromSlash(j.entry.Local))
+		ls.hasher.unfinished.remove(path)
 		if disk.IsGone(path) {
 			return nil
 		}
 
-		if a.patcher.isWorthSettingAside(ctx, r.err) {
-			a.patcher.backup.SetAside(j.entry, r.err)
+		if ls.patcher.isWorthSettingAside(ctx, r.err) {
+			ls.patcher.backup.SetAside(j.entry, r.err)
 			return nil
 		}
 
 		p := report.ProblemOf(j.entry.Local, r.err)
-		r.file, p.Kept = a.previousRecordAfterError(j, r.err)
-		a.warner.reportProblem(p)
+		r.file, p.Kept = ls.previousRecordAfterError(j, r.err)
+		ls.warner.reportProblem(p)
 		if !p.Kept {
 			return nil
 		}
@@ -253,19 +277,19 @@ func (a *addJob) writeListingEntry(ctx context.Context, s *report.Share, list, a
 	e.Size = r.file.Record.Identity.Size
 	e.Executable = j.entry.Info.Mode()&0o100 != 0
 	fileAttrs := disk.AttrsOf(e.Path, j.entry.Info, r.file.Record.Identity)
-	return a.writeAndRecordFile(s, list, attrs, e, r.file, fileAttrs)
+	return ls.writeAndRecordFile(s, list, attrs, e, r.file, fileAttrs)
 }
 
 // writeAndRecordFile writes the entry e to the listing. It also records the file h that belongs to e, unless h is
 // empty.
-func (a *addJob) writeAndRecordFile(s *report.Share, list, attrs *listing.File, e names.Entry, h catalog.HashedFile, more disk.Attrs) error {
+func (ls *lister) writeAndRecordFile(s *report.Share, list, attrs *listing.File, e names.Entry, h catalog.HashedFile, more disk.Attrs) error {
 	if e.Kind == names.KindFile {
 		s.Size += e.Size
 		s.Files++
-		a.progress.File(string(e.Path))
+		ls.progress.File(string(e.Path))
 
 		if h.Path != "" {
-			if err := a.recorder.addToBatch(h); err != nil {
+			if err := ls.recorder.addToBatch(h); err != nil {
 				return err
 			}
 		}

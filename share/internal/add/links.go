@@ -50,16 +50,16 @@ func writeLinks(s *report.Share, list, from, to *listing.File, found map[string]
 
 // warnOfUnlistedLinks names the links of the walk that arrive neither as links nor as copies. A listing has no place for a directory
 // with nothing but links to directories, if it is itself reached through a link.
-func (a *addJob) warnOfUnlistedLinks(published []symlinks.Link) {
-	unlisted := maps.Clone(a.walk.links)
+func (ls *lister) warnOfUnlistedLinks(published []symlinks.Link) {
+	unlisted := maps.Clone(ls.walk.links)
 	for _, l := range published {
 		delete(unlisted, l.Path)
 	}
-	maps.DeleteFunc(unlisted, func(at, _ string) bool { return WasLeftOut(report.Share{Problems: a.warner.problems.First}, at) })
+	maps.DeleteFunc(unlisted, func(at, _ string) bool { return WasLeftOut(report.Share{Problems: ls.warner.problems.First}, at) })
 
-	if len(unlisted) > 0 && a.warner.problems.Count <= report.ProblemsMax {
+	if len(unlisted) > 0 && ls.warner.problems.Count <= report.ProblemsMax {
 		first := slices.Min(slices.Collect(maps.Keys(unlisted)))
-		a.warner.warnf("", "symbolic links that can't be kept, and are left out: %d, such as %s", len(unlisted), names.Escape(first))
+		ls.warner.warnf("", "symbolic links that can't be kept, and are left out: %d, such as %s", len(unlisted), names.Escape(first))
 	}
 }
 
@@ -146,21 +146,21 @@ func (f *linkedFiles) listEarlierPaths(e disk.WalkEntry) (earlier []string) {
 }
 
 // hashRepeatedFile is hashEntry for a job with earlier paths. All earlier entries must be in the listing.
-func (a *addJob) hashRepeatedFile(ctx context.Context, files *treeOpener, j treeJob) (catalog.HashedFile, error) {
+func (ls *lister) hashRepeatedFile(ctx context.Context, files *treeOpener, j treeJob) (catalog.HashedFile, error) {
 	now := disk.IdentityOf(j.entry.Info)
 	for _, local := range j.earlier {
-		record, ok, err := a.recorder.findNewRecord(filepath.Join(a.path, filepath.FromSlash(local)))
+		record, ok, err := ls.recorder.findNewRecord(filepath.Join(ls.path, filepath.FromSlash(local)))
 		if err != nil {
 			return catalog.HashedFile{}, err
 		}
 		if ok && !record.Modified && record.Identity.Size == now.Size && record.Identity.Mtime == now.Mtime {
-			h := catalog.HashedFile{Path: filepath.Join(a.path, filepath.FromSlash(j.entry.Local)), Record: record, Watched: a.watch != nil}
-			return h, a.hasher.checkRepeatedFile(&h, now)
+			h := catalog.HashedFile{Path: filepath.Join(ls.path, filepath.FromSlash(j.entry.Local)), Record: record, Watched: ls.previousFiles.isWatched}
+			return h, ls.hasher.checkRepeatedFile(&h, now)
 		}
 	}
 
-	a.progress.Expect(now.Size)
-	return a.hasher.hashEntry(ctx, files, j.entry)
+	ls.progress.Expect(now.Size)
+	return ls.hasher.hashEntry(ctx, files, j.entry)
 }
 
 // checkRepeatedFile checks the restrictions of the file's other path, as hashEntry does.

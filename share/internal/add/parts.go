@@ -23,6 +23,7 @@ func (a *addJob) buildParts() {
 	a.hasher = a.newHasher()
 	a.recorder = a.newRecorder()
 	a.walk = a.newTreeWalk()
+	a.lister = a.newLister()
 }
 
 func (a *addJob) newHasher() hasher {
@@ -78,6 +79,24 @@ func (a *addJob) newTreeWalk() treeWalk {
 		isUpdate:      a.updatedKey != 0,
 		isComparison:  a.run == runCompare,
 		watch:         a.watch,
+	}
+}
+
+func (a *addJob) newLister() lister {
+	return lister{
+		listings:      a.adder.Listings,
+		files:         a.adder.Files,
+		progress:      a.progress,
+		walk:          &a.walk,
+		hasher:        &a.hasher,
+		recorder:      &a.recorder,
+		patcher:       &a.patcher,
+		warner:        &a.warner,
+		previousFiles: &a.previousFiles,
+		path:          a.path,
+		previous:      &a.previous,
+		isUpdate:      a.updatedKey != 0,
+		isComparison:  a.run == runCompare,
 	}
 }
 

@@ -111,12 +111,12 @@ func (tw *treeWalk) keepPreviousEntries(ctx context.Context, queue *treeQueue, l
 
 // previousRecordAfterError returns the previous record of a file that can't be hashed because of err. It returns false
 // if the file must be left out instead.
-func (a *addJob) previousRecordAfterError(j treeJob, err error) (catalog.HashedFile, bool) {
-	path := filepath.Join(a.path, filepath.FromSlash(j.entry.Local))
+func (ls *lister) previousRecordAfterError(j treeJob, err error) (catalog.HashedFile, bool) {
+	path := filepath.Join(ls.path, filepath.FromSlash(j.entry.Local))
 	restricted := new(restrictedError) // matches the error for a restricted file, which must be left out
-	if a.updatedKey == 0 || errors.Is(err, report.ErrNotShareable) || errors.As(err, &restricted) {
+	if !ls.isUpdate || errors.Is(err, report.ErrNotShareable) || errors.As(err, &restricted) {
 		return catalog.HashedFile{}, false
 	}
-	record, ok, err := a.previousFiles.find(path)
-	return catalog.HashedFile{Path: path, Record: record, Watched: a.watch != nil}, ok && err == nil
+	record, ok, err := ls.previousFiles.find(path)
+	return catalog.HashedFile{Path: path, Record: record, Watched: ls.previousFiles.isWatched}, ok && err == nil
 }

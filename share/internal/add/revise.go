@@ -122,15 +122,15 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 		return s, err
 	}
 	defer root.Close()
-	defer a.discardListings()
+	defer a.lister.discardListings()
 	var files [4]*listing.File // the lines of the visited files in the listing and the attributes, and then the new versions of both
 	for i := range files {
-		files[i], err = a.createListing()
+		files[i], err = a.lister.createListing()
 		if err != nil {
 			return s, err
 		}
 	}
-	if err := a.hashTreeIntoListing(ctx, &s, root, files[0], files[1]); err != nil {
+	if err := a.lister.hashTreeIntoListing(ctx, &s, root, files[0], files[1]); err != nil {
 		return s, err
 	}
 	if a.warner.problems.Count > 0 || a.walk.diskMissing || len(a.watch.Mounts) > 0 {
@@ -167,7 +167,7 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 	s.LinkedSize = old.LinkedSize
 	if links := a.walk.reviseLinks(attrs); links != nil {
 		patched := files[3]
-		files[3], err = a.createListing()
+		files[3], err = a.lister.createListing()
 		if err != nil {
 			return s, err
 		}
@@ -175,9 +175,9 @@ func (a *addJob) publishChangedFiles(ctx context.Context, s report.Share) (repor
 			return s, err
 		}
 	}
-	s.ID, err = a.storeListing(ctx, files[2])
+	s.ID, err = a.lister.storeListing(ctx, files[2])
 	if err == nil && files[3].Size() > 0 {
-		s.Attrs, err = a.storeListing(ctx, files[3])
+		s.Attrs, err = a.lister.storeListing(ctx, files[3])
 	}
 	if err != nil {
 		return s, err

@@ -26,20 +26,14 @@ func newTestWalk(rs *restrictions, dir string) *treeWalk {
 	}
 }
 
-func openRoot(t *testing.T, dir string) *os.Root {
-	t.Helper()
-	root, err := os.OpenRoot(dir)
-	must(t, err)
-	t.Cleanup(func() { root.Close() })
-	return root
-}
-
 func TestWalkObeysAnIgnoreFileAndNoticesItsChange(t *testing.T) {
 	dir := sharetest.RealPath(t, t.TempDir())
 	sharetest.WriteFile(t, dir, "a.txt", "shared")
 	sharetest.WriteFile(t, dir, "b.log", "ignored")
 	sharetest.WriteFile(t, dir, disk.IgnoreFile, "*.log\n")
-	root := openRoot(t, dir)
+	root, err := os.OpenRoot(dir)
+	must(t, err)
+	defer root.Close()
 
 	tw := newTestWalk(newRestrictions(t), dir)
 	tw.watch = &catalog.WatchRecord{}
