@@ -88,16 +88,18 @@ func (ad *Adder) addPathForUser(ctx context.Context, t task) (_ report.Share, un
 		return s, 0, err
 	}
 
-	if err := a.replaceOtherSpellings(s, typed); err != nil {
-		a.warner.warnf("", "it may still be shared under another path: %v", err)
+	w := &a.warner
+	if err := ad.replaceOtherSpellings(s, typed, w); err != nil {
+		w.warnf("", "it may still be shared under another path: %v", err)
 	}
 	if isNameTaken {
-		a.warner.warnf("add.name_taken", "the name %s now means %s, and no longer %s; --name gives it another name",
+		w.warnf("add.name_taken", "the name %s now means %s, and no longer %s; --name gives it another name",
 			names.Escape(string(s.Name)), names.Escape(s.Path), names.Escape(holder.Path))
-		a.stopWatching(holder)
+		ad.stopWatching(holder, w)
 	}
-	a.scheduleFinishing(s)
-	a.warnAndLiftRestriction(ctx, s)
+	ad.scheduleFinishing(s, w)
+	how := addition{previous: a.previous, options: a.options, lifted: a.gate.lifted, wasAlone: a.hadNoRelatedShares()}
+	ad.warnAndLiftRestriction(ctx, s, how, w)
 	ad.restrictRealPlaces(s)
 	a.rememberOwnExclusion()
 	a.applyExclusionsToOthers(ctx)

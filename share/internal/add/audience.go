@@ -18,14 +18,20 @@ import (
 
 // ChangeAudience implements Library.ChangeAudience of package share. Of the options, it uses Scope, Area and WarnMessage.
 func (ad *Adder) ChangeAudience(ctx context.Context, path string, o Options) (s report.Share, err error) {
-	a := &addJob{adder: ad, path: path, options: o, progress: report.NewMeter(nil, report.PhaseHashing)}
-	a.warner = warner{progress: a.progress, sendMessage: o.WarnMessage}
-	if err := a.checkRequest(); err != nil {
+	t := &task{path: path, options: o}
+	if err := t.checkRequest(); err != nil {
 		return s, err
 	}
 
+	w := &warner{progress: report.NewMeter(nil, report.PhaseHashing), sendMessage: o.WarnMessage}
+	var previous catalog.Record
 	err = ad.retryWithRecord(ctx, report.Owner{}, path, func(old catalog.Record) (err error) {
-		s, err = a.publishForAudience(ctx, old)
+		previous = old
+		t.options, _ = OptionsOf(old) // the walk's options are not needed
+		t.options.Scope = o.Scope
+		t.options.Area = o.Area
+
+		s, err = ad.publishForAudience(ctx, t, old, w)
 		if errors.Is(err, catalog.ErrChanged) { // a scan has published another version
 			return catalog.ErrReplaced
 		}
@@ -38,49 +44,39 @@ func (ad *Adder) ChangeAudience(ctx context.Context, path string, o Options) (s 
 		return s, fmt.Errorf("%s: %w", names.Escape(path), report.ErrNotShared)
 	}
 
-	if err := ad.Publisher.RenewNewerNamesakes(a.previous); err != nil { // only log it, because the audience has changed
+	if err := ad.Publisher.RenewNewerNamesakes(previous); err != nil { // only log it, because the audience has changed
 		ad.Log.Warn("renewing a newer share of the same name failed", "path", path, "err", err)
 	}
-	if err := a.replaceOtherSpellings(s, path); err != nil {
-		a.warner.warnf("", "it may still be shared under another path: %v", err)
+	if err := ad.replaceOtherSpellings(s, path, w); err != nil {
+		w.warnf("", "it may still be shared under another path: %v", err)
 	}
-	a.warnAndLiftRestriction(ctx, s)
+	ad.warnAndLiftRestriction(ctx, s, addition{previous: previous, options: t.options}, w)
 	ad.restrictRealPlaces(s)
 	return s, ad.Publisher.AnnounceLater(path)
 }
 
-// publishForAudience replaces old by a record with the scope and the area of the job.
-func (a *addJob) publishForAudience(ctx context.Context, old catalog.Record) (report.Share, error) {
-	ad := a.adder
+// publishForAudience replaces old by a record with the scope and the area of t.
+func (ad *Adder) publishForAudience(ctx context.Context, t *task, old catalog.Record, w *warner) (report.Share, error) {
 	if !old.Own {
 		return report.Share{}, report.Explainf(report.ErrRefused, "a download has the audience that its publisher has chosen; add it to share it yourself")
 	}
 
-	options, _ := OptionsOf(old) // the walk's options are not needed
-	options.Scope = a.options.Scope
-	options.Area = a.options.Area
-	a.options = options
-	a.previous = old
-	a.isDir = old.Kind == names.KindDir
-
-	r, err := a.takeOutRestrictedEntries(ctx)
+	r, err := ad.takeOutRestrictedEntries(ctx, t, old, w)
 	if err != nil {
 		return report.Share{}, err
 	}
 
 	was := r
-	r.Scope = options.Scope
-	r.Area = options.Area
+	r.Scope = t.options.Scope
+	r.Area = t.options.Area
 	r.Area = ad.Access.Terms.Now().SettleArea(r.Share)
 	return ad.Publisher.Republish(r, was)
 }
 
-// takeOutRestrictedEntries publishes a.previous without the entries that the new audience must not get, and returns its record.
-func (a *addJob) takeOutRestrictedEntries(ctx context.Context) (catalog.Record, error) {
-	ad := a.adder
-	old := a.previous
-	a.gate = ad.newGate(&a.task, a.isDir, &a.previous, nil)
-	paths, problems, err := a.gate.findRestrictedEntries(ctx, &a.warner)
+// takeOutRestrictedEntries publishes old without the entries that the new audience must not get, and returns its record.
+func (ad *Adder) takeOutRestrictedEntries(ctx context.Context, t *task, old catalog.Record, w *warner) (catalog.Record, error) {
+	g := ad.newGate(t, old.Kind == names.KindDir, &old, nil)
+	paths, problems, err := g.findRestrictedEntries(ctx, w)
 	if err != nil || len(paths) == 0 {
 		return old, err
 	}
@@ -95,7 +91,7 @@ func (a *addJob) takeOutRestrictedEntries(ctx context.Context) (catalog.Record, 
 		return old, err
 	}
 
-	r, _, err := ad.Catalog.ByPath(a.path)
+	r, _, err := ad.Catalog.ByPath(t.path)
 	if err == nil && r.ID != part.ID {
 		err = catalog.ErrReplaced
 	}

@@ -28,13 +28,14 @@ func (a *addJob) applyExclusionsToOthers(ctx context.Context) {
 	}
 
 	own := a.filter.describeOwnExclusion()
+	apply := func(r catalog.Record) error { return a.adder.applyExclusionTo(ctx, r, own, &a.warner) }
 	around, err := a.adder.Catalog.RecordsAround(a.path)
 	for _, r := range around {
 		isOwn := r.Owner.IsZero() && r.Path == a.path
 		if isOwn || r.Kind != names.KindDir || r.HowAdded() == nil || access.HasFixedListing(r) {
 			continue
 		}
-		err = errors.Join(err, a.adder.retryWithRecord(ctx, r.Owner, r.Path, func(r catalog.Record) error { return a.applyExclusionTo(ctx, r, own) }))
+		err = errors.Join(err, a.adder.retryWithRecord(ctx, r.Owner, r.Path, apply))
 	}
 	if err != nil {
 		a.warner.warnf("", "other shares, offers and links may still have the excluded files: %v", err)
@@ -42,11 +43,10 @@ func (a *addJob) applyExclusionsToOthers(ctx context.Context) {
 }
 
 // applyExclusionTo adds no file to r, and reads none.
-func (a *addJob) applyExclusionTo(ctx context.Context, r catalog.Record, own catalog.Exclusion) error {
+func (ad *Adder) applyExclusionTo(ctx context.Context, r catalog.Record, own catalog.Exclusion, w *warner) error {
 	if isMissing(r.Path) {
 		return nil
 	}
-	ad := a.adder
 	other := ad.newFilter(new(newWalkTask(r)), dataDirGuard{})
 	other.rules = exclusion.Only(ad.Catalog, r.Path, own)
 
@@ -66,7 +66,7 @@ func (a *addJob) applyExclusionTo(ctx context.Context, r catalog.Record, own cat
 
 	if left < r.Files {
 		kind := cmp.Or(string(r.Owner.Kind), "share")
-		a.warner.warnf("", "the %s of %s now has only %d of its %s", kind, names.Escape(r.Path), left, report.Count(int(r.Files), "file"))
+		w.warnf("", "the %s of %s now has only %d of its %s", kind, names.Escape(r.Path), left, report.Count(int(r.Files), "file"))
 	}
 	if len(other.rules.ListInherited()) == 0 { // a walk finds the ignore files inside r itself
 		return nil

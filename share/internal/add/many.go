@@ -121,7 +121,6 @@ func (ad *Adder) addFilesInBatch(ctx context.Context, paths []string, o Options,
 		return nil, err
 	}
 	meter := report.NewMeter(o.Progress, report.PhaseHashing)
-	works := make([]*addJob, len(paths))
 	files := make([]*catalog.NewFile, len(paths))
 	var shared, fresh []int
 	for i, k := range known {
@@ -140,8 +139,8 @@ func (ad *Adder) addFilesInBatch(ctx context.Context, paths []string, o Options,
 	})
 	forEachParallel(fresh, goroutines, func(i int) {
 		if ctx.Err() == nil {
-			works[i] = ad.newJob(task{path: paths[i], options: o, writers: writers}, runAnew, meter)
-			files[i] = works[i].hashNewSmallFile(ctx)
+			a := ad.newJob(task{path: paths[i], options: o, writers: writers}, runAnew, meter)
+			files[i] = a.hashNewSmallFile(ctx)
 		}
 	})
 	if err := ctx.Err(); err != nil {
@@ -169,8 +168,8 @@ func (ad *Adder) addFilesInBatch(ctx context.Context, paths []string, o Options,
 		all[i].Key = f.Record.Key
 		added = append(added, f.Record.Share)
 		if !f.Alone {
-			works[i].warner.sendMessage = all[i].addWarning
-			works[i].warnAndLiftRestriction(ctx, f.Record.Share)
+			w := &warner{progress: meter, sendMessage: all[i].addWarning}
+			ad.warnAndLiftRestriction(ctx, f.Record.Share, addition{options: o}, w)
 		}
 	}
 	ad.restrictRealPlaces(added...)

@@ -30,8 +30,7 @@ func (ad *Adder) FindNameHolder(path string, o Options) (holder report.Share, fo
 }
 
 // stopWatching keeps a share that has lost its name as it is, because its next version would take the name back.
-func (a *addJob) stopWatching(holder report.Share) {
-	ad := a.adder
+func (ad *Adder) stopWatching(holder report.Share, w *warner) {
 	r, ok, err := ad.Catalog.ByPath(holder.Path)
 	if err == nil && ok && r.Watch != nil {
 		err = ad.Catalog.Amend(r.Key, func(r *catalog.Record) {
@@ -42,7 +41,7 @@ func (a *addJob) stopWatching(holder report.Share) {
 			r.Watched = false
 		})
 		ad.Watcher.Reload()
-		a.warner.warnf("add.not_watched", "%s is no longer watched for changes", names.Escape(holder.Path))
+		w.warnf("add.not_watched", "%s is no longer watched for changes", names.Escape(holder.Path))
 	}
 	if err != nil { // only log it, because the new share is already published
 		ad.Log.Warn("ending the watching of a share failed", "path", holder.Path, "err", err)

@@ -55,23 +55,21 @@ func (ad *Adder) retryWithRecord(ctx context.Context, owner report.Owner, path s
 
 // takeOutOfWiderDirs takes the restricted share s out of the user's shared, offered and linked directories that give it to more
 // people, or for longer.
-func (a *addJob) takeOutOfWiderDirs(ctx context.Context, s report.Share) {
-	ad := a.adder
+func (ad *Adder) takeOutOfWiderDirs(ctx context.Context, s report.Share, w *warner) {
 	if !isForFewerOrEnds(*s.ScopeOfCopies()) || ad.Access.IsPrivate(s.Scope) {
 		return
 	}
 
 	above, err := ad.Catalog.RecordsAbove(s.Path)
 	for _, r := range above {
-		err = errors.Join(err, a.takeOutIfWider(ctx, r.Owner, r.Path, s))
+		err = errors.Join(err, ad.takeOutIfWider(ctx, r.Owner, r.Path, s, w))
 	}
 	if err != nil { // the caller warns that the directory still has it
 		ad.Log.Warn("taking a restricted path out of its shared folder failed", "path", s.Path, "err", err)
 	}
 }
 
-func (a *addJob) takeOutIfWider(ctx context.Context, owner report.Owner, dir string, s report.Share) error {
-	ad := a.adder
+func (ad *Adder) takeOutIfWider(ctx context.Context, owner report.Owner, dir string, s report.Share, w *warner) error {
 	return ad.retryWithRecord(ctx, owner, dir, func(r catalog.Record) error {
 		canChange := !access.HasFixedListing(r) && r.HeldBack == s.HeldBack
 		if !canChange || !ad.Access.Widens(r.Share, *s.ScopeOfCopies()) {
@@ -86,9 +84,9 @@ func (a *addJob) takeOutIfWider(ctx context.Context, owner report.Owner, dir str
 			return err
 		}
 		if owner.IsZero() {
-			a.warner.warnf("add.taken_out", "%s is now shared without it, and has a new link", names.Escape(dir))
+			w.warnf("add.taken_out", "%s is now shared without it, and has a new link", names.Escape(dir))
 		} else {
-			a.warner.warnf("", "the %s of %s no longer has it", owner.Kind, names.Escape(dir))
+			w.warnf("", "the %s of %s no longer has it", owner.Kind, names.Escape(dir))
 		}
 		return nil
 	})

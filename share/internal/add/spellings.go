@@ -23,8 +23,8 @@ func (t *task) chooseSpelling(c *catalog.Catalog) {
 
 // replaceOtherSpellings is called when the job has published s for the path typed. It ends the shares of the same place that s
 // replaces.
-func (a *addJob) replaceOtherSpellings(s report.Share, typed string) error {
-	c := a.adder.Catalog
+func (ad *Adder) replaceOtherSpellings(s report.Share, typed string, w *warner) error {
+	c := ad.Catalog
 	err := c.PutTypedAs(typed, s.Path)
 
 	for _, other := range c.ListSpellings(s.Path)[1:] {
@@ -35,7 +35,7 @@ func (a *addJob) replaceOtherSpellings(s report.Share, typed string) error {
 		case !isShared:
 			err = errors.Join(err, c.ForgetExclusion(other))
 		case !mayStayBeside(r.Share, s):
-			err = errors.Join(err, a.replaceShare(r, s))
+			err = errors.Join(err, ad.replaceShare(r, s, w))
 		}
 	}
 	return err
@@ -49,8 +49,7 @@ func mayStayBeside(old, now report.Share) bool {
 }
 
 // replaceShare ends old. Unlike End, it keeps none of its restrictions, because those of now apply.
-func (a *addJob) replaceShare(old catalog.Record, now report.Share) error {
-	ad := a.adder
+func (ad *Adder) replaceShare(old catalog.Record, now report.Share, w *warner) error {
 	done, err := ad.Publisher.Retire(old, func() error { return ad.Remove(old.Key) })
 	if !done {
 		return err
@@ -61,7 +60,7 @@ func (a *addJob) replaceShare(old catalog.Record, now report.Share) error {
 	}
 	ad.Files.ReportEnd(old, report.StateRemoved)
 	if old.Name != now.Name {
-		a.warner.warnf("add.renamed", "its previous name %s is no longer shared", names.Escape(string(old.Name)))
+		w.warnf("add.renamed", "its previous name %s is no longer shared", names.Escape(string(old.Name)))
 	}
 	return errors.Join(err, ad.Catalog.PutTypedAs(old.Path, now.Path), ad.Catalog.ForgetExclusion(old.Path))
 }
@@ -100,7 +99,7 @@ func (ad *Adder) takeOutLinkedShares(ctx context.Context, dir string) error {
 	for _, r := range inside {
 		hasFiles, _ := ad.Catalog.HasFilesAt(outer.Key, r.Path) // after an error, the scan fails too
 		if hasFiles && r.Own && !disk.IsWithin(r.Path, dir) {
-			(&addJob{adder: ad}).takeOutOfWiderDirs(ctx, r.Share)
+			ad.takeOutOfWiderDirs(ctx, r.Share, &warner{})
 		}
 	}
 	return err

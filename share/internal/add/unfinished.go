@@ -170,12 +170,12 @@ func pathOfUnfinished(r catalog.Record, local string) string {
 }
 
 // scheduleFinishing tells the user which files of the new share s are unfinished, and hands them to KeepFinishing.
-func (a *addJob) scheduleFinishing(s report.Share) {
+func (ad *Adder) scheduleFinishing(s report.Share, w *warner) {
 	for _, local := range s.Unfinished {
-		a.warner.warnf("add.being_written", "%s is unfinished, because a program is still writing it; the whole file is shared when it rests", names.Escape(local))
+		w.warnf("add.being_written", "%s is unfinished, because a program is still writing it; the whole file is shared when it rests", names.Escape(local))
 	}
 	if len(s.Unfinished) > 0 {
-		a.adder.newUnfinished.add(s.Path)
-		chans.TrySend(a.adder.hasNewUnfinished, struct{}{})
+		ad.newUnfinished.add(s.Path)
+		chans.TrySend(ad.hasNewUnfinished, struct{}{})
 	}
 }
