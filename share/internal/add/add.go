@@ -113,36 +113,36 @@ func (ad *Adder) addPathForUser(ctx context.Context, t task) (_ report.Share, un
 	return s, unchangedKey, nil
 }
 
-// addJob adds a file or directory for the user, scans a watched share, or refreshes a share.
+// addJob adds a file or directory for the user, scans a watched share, or refreshes a share. It is one run of a task. Its parts
+// read and record the files, and the job publishes the result.
 type addJob struct {
 	adder *Adder
 	task
+	run      runKind
+	limits   *scanLimits // the files that a scan visits; nil: all
 	progress *report.Meter
-	isDir    bool
 
+	isDir    bool
 	previous catalog.Record // the share to replace; its Key is 0 if there is none
 	// known has the records of path that were read just before a run that only compares. Otherwise it is nil.
 	known *catalog.PathRecords
-
-	run runKind
-
 	// watch is the record of a watched share, or nil if the share is not watched.
-	watch  *catalog.WatchRecord
-	limits *scanLimits // the files that a scan visits; nil: all
+	watch *catalog.WatchRecord
 
-	unchanged       bool // true if the shared files have not changed
-	problemsChanged bool // true if only the list of problems has changed
-
+	// Each part uses only parts above it; see parts.go.
 	warner        warner
-	recorder      recorder
 	home          dataDirGuard
 	filter        filter
 	gate          gate
 	previousFiles previousFiles
 	hasher        hasher
+	recorder      recorder
 	patcher       patcher
 	walk          treeWalk
 	lister        lister
+
+	unchanged       bool // true if the shared files have not changed
+	problemsChanged bool // true if only the list of problems has changed
 }
 
 // newJob returns a job for one run of t.

@@ -13,7 +13,7 @@ type warner struct {
 	progress    *report.Meter
 	sendMessage func(report.Message)
 	sendText    func(string) // used if sendMessage is nil
-	remembers   bool         // true if another run may follow, which must not repeat the warnings
+	remembers   bool         // true if it notes its warnings, so that a later run does not repeat them
 
 	warned   map[string]bool // guarded by progress.Exclusive: the warnings of this run and of earlier ones
 	problems report.Problems
