@@ -223,7 +223,7 @@ func TestBusyReplicatorLooksOnceASecond(t *testing.T) {
 			}
 			time.Sleep(replica.ReplicateLeast / 2)
 			synctest.Wait()
-			if s := g.replicator.Load().State; s != last {
+			if s := g.replicator.Load().View.State; s != last {
 				looks++
 				last = s
 			}

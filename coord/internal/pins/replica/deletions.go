@@ -55,7 +55,7 @@ func (r *Replicator) IsFirstDeleted(lookup string, history []pinset.Binding) boo
 // forgetOutdatedDeletions must run before the state forgets the bindings that have outdated them.
 func (r *Replicator) forgetOutdatedDeletions() {
 	r.deletions.remove(func(d deletion) bool {
-		history := r.State.History(d.Lookup)
+		history := r.View.State.History(d.Lookup)
 		endsWithHistory := d.WasFirst || len(history) == 0
 		return d.isUndone(history) || (endsWithHistory && r.hasHistoryEndedSince(history, d.Index))
 	})
@@ -64,7 +64,7 @@ func (r *Replicator) forgetOutdatedDeletions() {
 // hasHistoryEndedSince is false while a name is only unpinned, because it may be pinned again within the day.
 func (r *Replicator) hasHistoryEndedSince(history []pinset.Binding, index uint64) bool {
 	if len(history) == 0 {
-		return r.State.Index() > index // otherwise the state is still being read from the log
+		return r.View.State.Index() > index // otherwise the state is still being read from the log
 	}
 	return !history[0].ID.IsZero() && findRemoval(history).Index > index
 }

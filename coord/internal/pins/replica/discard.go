@@ -110,7 +110,7 @@ func (d Discard) covers(lookup string, history []pinset.Binding, v storedVersion
 // go at once, because their name was unpinned. For the others it records a deletion.
 func (r *Replicator) applyDiscards(lookup string, history []pinset.Binding, versions []storedVersion) (unpinned map[content.ID]bool) {
 	unpinned = map[content.ID]bool{}
-	current, _ := r.State.Resolve(lookup)
+	current, _ := r.View.State.Resolve(lookup)
 	isSeen := map[content.ID]bool{current.ID: true}
 	for _, v := range versions {
 		if isSeen[v.ID] {
@@ -131,7 +131,7 @@ func (r *Replicator) applyDiscards(lookup string, history []pinset.Binding, vers
 				r.deletions.remove(func(old deletion) bool { return old.Lookup == lookup && old.WasFirst })
 			}
 			if !endsName || len(history) > 2 { // otherwise the name has had no other version, which a member could copy back
-				r.recordDeletion(deletion{v.ID, lookup, r.State.Index(), d.IsDelayed, v.isFirst && !endsName})
+				r.recordDeletion(deletion{v.ID, lookup, r.View.State.Index(), d.IsDelayed, v.isFirst && !endsName})
 			}
 		}
 	}

@@ -20,7 +20,7 @@ type shelf map[string][]storedVersion
 func (r *Replicator) fillShelf(ids []content.ID) shelf {
 	byName := map[string][]content.ID{}
 	for _, id := range ids {
-		for _, l := range r.findLabels(r.State, id) {
+		for _, l := range r.findLabels(r.View.State, id) {
 			byName[l.Lookup] = append(byName[l.Lookup], id)
 		}
 	}
@@ -28,7 +28,7 @@ func (r *Replicator) fillShelf(ids []content.ID) shelf {
 	s := shelf{}
 	for lookup, known := range byName {
 		if !r.IsSecondName(lookup) {
-			s[lookup] = r.listStored(r.State, lookup, known)
+			s[lookup] = r.listStored(r.View.State, lookup, known)
 		}
 	}
 	return s
@@ -87,10 +87,10 @@ func (f replicaFate) isVersion() bool { return f.lookup != "" && f.removal == 0 
 func (r *Replicator) judgeUnpinned(all shelf, now time.Time) map[content.ID]replicaFate {
 	fates := map[content.ID]replicaFate{}
 	for lookup, versions := range all {
-		history := r.State.History(lookup)
+		history := r.View.State.History(lookup)
 		discarded := r.applyDiscards(lookup, history, versions)
 		r.markDeleted(lookup, history, versions)
-		versions = slices.DeleteFunc(slices.Clone(versions), func(v storedVersion) bool { return r.isPinned(v.ID) })
+		versions = slices.DeleteFunc(slices.Clone(versions), func(v storedVersion) bool { return r.View.isPinned(v.ID) })
 		if len(versions) == 0 {
 			continue
 		}
@@ -98,7 +98,7 @@ func (r *Replicator) judgeUnpinned(all shelf, now time.Time) map[content.ID]repl
 
 		removal := findRemoval(history)
 		name := nameStatus{removal: removal.Index}
-		name.current, _ = r.State.Resolve(lookup)
+		name.current, _ = r.View.State.Resolve(lookup)
 		name.isSafe = r.isCurrentSafe(name.current.ID, now)
 
 		for i, f := range judgeVersions(name, versions) {
@@ -111,7 +111,7 @@ func (r *Replicator) judgeUnpinned(all shelf, now time.Time) map[content.ID]repl
 			switch {
 			case one.removal == 0:
 				one.move = r.judgeMove(lookup, name.current, v.ID, now)
-			case r.storesNothing(r.State):
+			case r.storesNothing(r.View.State):
 				one.move = entrusted // nobody takes it, so it stays for its last day
 			}
 
@@ -181,11 +181,11 @@ func describeEnd(v storedVersion, history []pinset.Binding, removal pinset.Bindi
 // isCurrentSafe reports whether the current version of a name can stand in for this member's earlier ones. That is so if this
 // member and another one have it, or if all planned holders have proved theirs. So a member that sleeps holds up no other.
 func (r *Replicator) isCurrentSafe(id content.ID, now time.Time) bool {
-	pin, pinned := r.State.Pin(id)
+	pin, pinned := r.View.State.Pin(id)
 	if !pinned || len(pin.Copies) == 0 {
 		return false
 	}
-	place, _ := r.plan.Place(id)
+	place, _ := r.View.Plan.Place(id)
 	x, here := r.Copies.Replica(id)
 	isSolidHere := here && !x.Damaged && !x.Adopted
 	if isSolidHere && len(pin.Copies) >= min(2, len(place.Holders)) {
@@ -198,7 +198,7 @@ func (r *Replicator) isCurrentSafe(id content.ID, now time.Time) bool {
 // keepVersionsInNewEpoch goes on keeping the versions that the group had replaced before it was recovered. Newer ones, of which
 // the recovered state knows nothing, remain leftovers.
 func (r *Replicator) keepVersionsInNewEpoch(history []pinset.Binding, versions []storedVersion) {
-	group, _ := r.State.Group()
+	group, _ := r.View.State.Group()
 	i := slices.IndexFunc(history, func(b pinset.Binding) bool { return b.Index < group.EpochIndex })
 	if i < 0 || history[i].ID.IsZero() {
 		return
@@ -207,8 +207,8 @@ func (r *Replicator) keepVersionsInNewEpoch(history []pinset.Binding, versions [
 	defer r.labeling.Unlock()
 	for _, v := range versions {
 		isKnown := v.Index > 0 && v.Index <= history[i].Index
-		if p, found := r.Copies.findPurpose(v.ID, r.Group); found && isKnown && p.Epoch != r.epoch {
-			p.Epoch = r.epoch
+		if p, found := r.Copies.findPurpose(v.ID, r.Group); found && isKnown && p.Epoch != r.View.Epoch {
+			p.Epoch = r.View.Epoch
 			r.savePurposes(map[content.ID]Purpose{v.ID: p})
 		}
 	}

@@ -24,7 +24,7 @@ func (r *Replicator) startFetches(ctx context.Context) {
 
 	for len(r.queue) > 0 && ctx.Err() == nil {
 		id := r.queue[0]
-		pin, pinned := r.State.Pin(id)
+		pin, pinned := r.View.State.Pin(id)
 		isComplete := r.Copies.Has(id) && !r.LacksAttrs(pin)
 		if !pinned || r.active[id] != nil || isComplete {
 			r.queue = r.queue[1:]
@@ -43,9 +43,9 @@ func (r *Replicator) startFetches(ctx context.Context) {
 		o := share.HoldOptions{
 			Kind:         share.Kind(pin.Kind.String()),
 			Size:         pin.Size,
-			Sources:      r.listDownloadSources(r.State, r.plan, pin),
+			Sources:      r.listDownloadSources(r.View.State, r.View.Plan, pin),
 			Adopt:        r.Member.Adopts() || r.Copies.isAdoptionPending(id),
-			Previous:     r.findPreviousVersion(r.State, id),
+			Previous:     r.findPreviousVersion(r.View.State, id),
 			InBackground: isRepair(pin),
 			Overdraft:    r.chooseOverdraft(id),
 		}
@@ -155,7 +155,7 @@ func (r *Replicator) recordFetchResult(f fetchResult) {
 	}
 
 	problem := classifyFetchError(f.err)
-	if pin, _ := r.State.Pin(f.id); problem == report.ProblemDisk && r.volunteered[f.id] {
+	if pin, _ := r.View.State.Pin(f.id); problem == report.ProblemDisk && r.volunteered[f.id] {
 		r.decline(pin)
 	}
 	if problem == report.ProblemRoom {
@@ -186,7 +186,7 @@ func (r *Replicator) answerLackOfRoom(f fetchResult) report.Problem {
 
 	usage := r.Copies.Store.Usage()
 	now := refusal{isDiskFull: !errors.Is(f.err, share.ErrOverQuota)}
-	now.state = storeState{usage.Used, usage.Quota, r.Copies.countLent(), r.State.Index(), len(r.spare), r.countSpareFirsts()}
+	now.state = storeState{usage.Used, usage.Quota, r.Copies.countLent(), r.View.State.Index(), len(r.spare), r.countSpareFirsts()}
 	r.mu.Lock()
 	last := r.refusals[f.id]
 	r.mu.Unlock()
@@ -194,7 +194,7 @@ func (r *Replicator) answerLackOfRoom(f fetchResult) report.Problem {
 		return report.ProblemRoom
 	}
 
-	pin, _ := r.State.Pin(f.id)
+	pin, _ := r.View.State.Pin(f.id)
 	missing := estimateMissingBytes(f.err, pin.Size, usage)
 	mayBorrow := !now.isDiskFull && missing > f.overdraft // otherwise the store grants no overdraft
 	switch {

@@ -66,19 +66,19 @@ const (
 
 // judgeMove needs the current version of the name.
 func (r *Replicator) judgeMove(lookup string, current pinset.Binding, id content.ID, now time.Time) move {
-	place, pinned := r.plan.Place(current.ID)
+	place, pinned := r.View.Plan.Place(current.ID)
 	if !pinned || slices.Contains(place.Holders, r.Self) {
 		return notMoving
 	}
 	slices.Sort(place.Holders)
 	x, _ := r.reviews.get(lookup)
 	isReviewed := x.index == current.Index && slices.Equal(x.holders, place.Holders)
-	_, hasOwnPin := r.State.Pin(id)
+	_, hasOwnPin := r.View.State.Pin(id)
 	isFinished := isReviewed && x.due.IsZero()
 	switch {
 	case isReviewed && now.Sub(x.handedOver[id]) < proofValidFor, isFinished && hasOwnPin:
 		return moved
-	case r.storesNothing(r.State):
+	case r.storesNothing(r.View.State):
 		return entrusted
 	}
 	return notMoving

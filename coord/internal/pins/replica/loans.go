@@ -105,7 +105,7 @@ func (r *Replicator) chooseOverdraft(id content.ID) int64 {
 func (r *Replicator) lendRoom(id content.ID, missing int64) (isLent bool) {
 	own, _ := r.findLoan(id)
 	l := loan{ID: id, Bytes: max(1, missing-r.countBorrowedByOthers(own))}
-	for lookup := range r.State.NamesOf(id) {
+	for lookup := range r.View.State.NamesOf(id) {
 		l.Lookups = append(l.Lookups, lookup)
 	}
 
@@ -140,7 +140,7 @@ func (r *Replicator) isAnyLoanDue() bool { return slices.ContainsFunc(r.listLoan
 // repayLoans deletes what the complete replicas displace.
 func (r *Replicator) repayLoans(ctx context.Context, now time.Time) {
 	for _, l := range slices.Backward(r.listLoans()) {
-		isAwaited := !r.Copies.Has(l.ID) && r.isPinned(l.ID)
+		isAwaited := !r.Copies.Has(l.ID) && r.View.isPinned(l.ID)
 		if isAwaited || r.active[l.ID] != nil {
 			continue
 		}
@@ -172,7 +172,7 @@ func (r *Replicator) chooseDisplaced(l loan) (chosen []pinset.Binding) {
 	for _, id := range r.Copies.measureSpace(candidates).chooseToFree(needed, candidates) {
 		x, _ := r.findSpare(id)
 		x.binding.ID = id // a content without a name has no binding
-		for _, label := range r.findLabels(r.State, id) {
+		for _, label := range r.findLabels(r.View.State, id) {
 			if label.Lookup == x.lookup {
 				x.binding.At = min(x.binding.At, label.At) // a list of versions always has the first date of a content
 			}
@@ -192,7 +192,7 @@ func (r *Replicator) findSpare(id content.ID) (_ spareReplica, found bool) {
 
 // deleteDisplaced returns those of the chosen versions that have to wait until the current one is safe.
 func (r *Replicator) deleteDisplaced(ctx context.Context, l loan, now time.Time) (waiting []pinset.Binding) {
-	self, _ := r.State.Member(r.Self)
+	self, _ := r.View.State.Member(r.Self)
 	for _, v := range l.Chosen {
 		x, isSpare := r.findSpare(v.ID)
 		switch {

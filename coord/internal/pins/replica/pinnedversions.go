@@ -10,11 +10,6 @@ import (
 // An earlier version of one name may be pinned under another name, whose holders know nothing of the first. So the holders of the
 // first name keep it like any version, wherever the plan puts that pin.
 
-func (r *Replicator) isPinned(id content.ID) bool {
-	_, pinned := r.State.Pin(id)
-	return pinned
-}
-
 // thinWithPinned is judgeVersions for the versions that are pinned. Its fates do not apply to the others, which they never push out.
 func thinWithPinned(name nameStatus, earlier []storedVersion) []fate {
 	all := slices.Clone(earlier)
@@ -27,7 +22,7 @@ func thinWithPinned(name nameStatus, earlier []storedVersion) []fate {
 
 // judgePinnedVersions returns the fates of those of the given replicas that are pinned, and stay here only as earlier versions.
 func (r *Replicator) judgePinnedVersions(all shelf, unplanned []content.ID, now time.Time) map[content.ID]replicaFate {
-	if !slices.ContainsFunc(unplanned, r.isPinned) {
+	if !slices.ContainsFunc(unplanned, r.View.isPinned) {
 		return nil
 	}
 	fates := map[content.ID]replicaFate{}
@@ -38,8 +33,8 @@ func (r *Replicator) judgePinnedVersions(all shelf, unplanned []content.ID, now 
 
 	for lookup, versions := range all {
 		versions = slices.DeleteFunc(slices.Clone(versions), func(v storedVersion) bool { return !isUnplanned[v.ID] })
-		current, isBound := r.State.Resolve(lookup)
-		history := r.State.History(lookup)
+		current, isBound := r.View.State.Resolve(lookup)
+		history := r.View.State.History(lookup)
 		if !isBound || len(history) == 1 {
 			continue
 		}
@@ -47,7 +42,7 @@ func (r *Replicator) judgePinnedVersions(all shelf, unplanned []content.ID, now 
 		for i, f := range thinWithPinned(nameStatus{current: current, removal: removal.Index}, versions) {
 			v := versions[i]
 			one := describeEnd(v, history, removal)
-			if !r.isPinned(v.ID) || v.ID == current.ID || one.removal > 0 {
+			if !r.View.isPinned(v.ID) || v.ID == current.ID || one.removal > 0 {
 				continue
 			}
 			p, _ := r.Copies.findPurpose(v.ID, r.Group)

@@ -113,19 +113,19 @@ func (r *Replicator) recordPurposes(useful []pinRef) {
 	changed := map[content.ID]Purpose{}
 	for _, ref := range useful {
 		p, found := r.Copies.findPurpose(ref.id, r.Group)
-		if found && p.Epoch == r.epoch && p.note.PinIndex == ref.index {
+		if found && p.Epoch == r.View.Epoch && p.note.PinIndex == ref.index {
 			continue
 		}
 		if !found {
 			p = Purpose{Group: r.Group, Since: time.Now()}
 		}
-		pin, _ := r.State.Pin(ref.id)
+		pin, _ := r.View.State.Pin(ref.id)
 		p.Name = r.Member.Name() + "/"
-		p.Epoch = r.epoch
+		p.Epoch = r.View.Epoch
 		p.note.PinIndex = pin.Index
-		p.note.Labels = addLabels(p.note.Labels, r.State, pin)
+		p.note.Labels = addLabels(p.note.Labels, r.View.State, pin)
 		p.note.Unpins = r.collectUnpins(ref.id, p.note.Unpins)
-		for _, b := range r.State.NamesOf(ref.id) {
+		for _, b := range r.View.State.NamesOf(ref.id) {
 			p.Name += b.Name
 			break
 		}

@@ -51,7 +51,7 @@ type ending struct {
 // because the member may have missed the command that pins the content. It keeps content that another group of this
 // peer may want.
 func (r *Replicator) deleteUnneededReplicas(ctx context.Context, ids []content.ID, now time.Time) {
-	if !r.isUpToDate() {
+	if !isUpToDate(r.Raft) {
 		return
 	}
 	defer r.hasJudged.Store(true)
@@ -89,7 +89,7 @@ func (r *Replicator) deleteUnneededReplicas(ctx context.Context, ids []content.I
 		f := fates[id]
 		awaiting[id] = f.fate == lastComplete
 		v := r.judgeReplica(id, f, now)
-		mayMakeRoom := v == staysIfRoom || (f.lookup != "" && !r.isPinned(id) && r.Copies.isKeptForGroup(id, r.Group, r.epoch))
+		mayMakeRoom := v == staysIfRoom || (f.lookup != "" && !r.View.isPinned(id) && r.Copies.isKeptForGroup(id, r.Group, r.View.Epoch))
 		switch {
 		case (v == stays && !mayMakeRoom) || r.Member.WantedElsewhere(id):
 		case v == goesNow:
@@ -111,20 +111,15 @@ func (r *Replicator) deleteUnneededReplicas(ctx context.Context, ids []content.I
 // versions of an earlier epoch the group keeps.
 func (r *Replicator) HasJudged() bool { return r.hasJudged.Load() }
 
-func (r *Replicator) isUpToDate() bool {
-	age := r.Raft.Age()
-	return r.Raft.CaughtUp() && age >= 0 && age <= leaderContactMax
-}
-
 // judgeReplica applies the rules at the beginning of this file. It also requests missing proofs, and records since when the
 // content is unpinned.
 func (r *Replicator) judgeReplica(id content.ID, f replicaFate, now time.Time) verdict {
-	switch _, pinned := r.State.Pin(id); {
+	switch _, pinned := r.View.State.Pin(id); {
 	case !r.Copies.Has(id):
 		return r.judgePartialDownload(id)
 	case pinned:
 		return r.judgeMovedReplica(id, f, now)
-	case !r.Copies.isKeptForGroup(id, r.Group, r.epoch):
+	case !r.Copies.isKeptForGroup(id, r.Group, r.View.Epoch):
 		return stays
 	}
 	end, known := r.unpinned[id]
@@ -150,13 +145,13 @@ func (r *Replicator) judgeReplica(id content.ID, f replicaFate, now time.Time) v
 // judgePartialDownload keeps the files of a directory that was replaced during its download, because the new version needs most of
 // them. Otherwise a folder that changes faster than it is copied would never be complete.
 func (r *Replicator) judgePartialDownload(id content.ID) verdict {
-	was, known := r.State.Removed(id)
+	was, known := r.View.State.Removed(id)
 	if !known || was.Kind != pinset.KindDir {
 		return goesNow
 	}
-	current, _ := r.State.Resolve(share.Name(was.Name).Lookup())
-	place, _ := r.plan.Place(current.ID)
-	isAwaited := (slices.Contains(place.Holders, r.Self) || r.CanStandIn(r.plan, current.ID)) && !r.Copies.Has(current.ID)
+	current, _ := r.View.State.Resolve(share.Name(was.Name).Lookup())
+	place, _ := r.View.Plan.Place(current.ID)
+	isAwaited := (slices.Contains(place.Holders, r.Self) || r.CanStandIn(r.View.Plan, current.ID)) && !r.Copies.Has(current.ID)
 	if isAwaited && r.Problem(current.ID) != report.ProblemRoom {
 		return stays
 	}
@@ -164,7 +159,7 @@ func (r *Replicator) judgePartialDownload(id content.ID) verdict {
 }
 
 func (r *Replicator) judgeMovedReplica(id content.ID, f replicaFate, now time.Time) verdict {
-	place, _ := r.plan.Place(id)
+	place, _ := r.View.Plan.Place(id)
 	if slices.Contains(place.Holders, r.Self) || f.lookup != "" || !r.checkOrRequestProofs(id, now) {
 		return stays
 	}
@@ -198,7 +193,7 @@ func (r *Replicator) estimateUnpinTime(logged, now time.Time) time.Time {
 // forgetPinnedEndings stops counting content as unpinned if it was pinned again, or deleted.
 func (r *Replicator) forgetPinnedEndings() {
 	for id := range r.unpinned {
-		if r.isPinned(id) || !r.Copies.Has(id) {
+		if r.View.isPinned(id) || !r.Copies.Has(id) {
 			delete(r.unpinned, id)
 			r.Copies.setEntrusted(id, false)
 		}

@@ -34,7 +34,7 @@ func (r *Replicator) checkOrRequestProofs(id content.ID, now time.Time) (proved 
 	defer r.mu.Unlock()
 	x := r.proofs[id]
 	if !x.at.IsZero() && now.Sub(x.at) < proofValidFor {
-		if place, _ := r.plan.Place(id); slices.Equal(place.Holders, x.by) {
+		if place, _ := r.View.Plan.Place(id); slices.Equal(place.Holders, x.by) {
 			return true
 		}
 	}

@@ -13,7 +13,7 @@ import (
 func TestProofCoversPlannedHolders(t *testing.T) {
 	film := content.ID{1}
 	plan := pinset.SimulatePlan([]pinset.Member{{Peer: "holder", Capacity: 1 << 30}}, []pinset.Pin{{ID: film, Kind: pinset.KindFile, Size: 1, Replicas: 1}})
-	r := &Replicator{plan: plan, proofs: map[content.ID]proofState{}, toProve: make(chan content.ID, 1), wake: make(chan struct{}, 1)}
+	r := &Replicator{View: View{Plan: plan}, proofs: map[content.ID]proofState{}, toProve: make(chan content.ID, 1), wake: make(chan struct{}, 1)}
 	r.recordProof(film, []pinset.Peer{"another"})
 	if r.checkOrRequestProofs(film, time.Now()) {
 		t.Error("the proof of a member that is to hold it no more counts")
@@ -46,7 +46,7 @@ func TestTimeOfUnpinIsKnownAfterStart(t *testing.T) {
 		}
 	}
 	copies := &Inventory{have: map[content.ID]share.Held{film: {ID: film}}, purposes: map[content.ID][]Purpose{film: {{Name: "office/film"}}}}
-	r := &Replicator{Config: Config{Regret: RegretFor, Copies: copies, IsSecondName: func(string) bool { return false }}, State: state}
+	r := &Replicator{Config: Config{Regret: RegretFor, Copies: copies, IsSecondName: func(string) bool { return false }}, View: View{State: state}}
 	logged := r.judgeUnpinned(r.fillShelf([]content.ID{film}), noon)[film].endedAt
 	for _, x := range []struct{ after, want time.Duration }{
 		{3 * time.Hour, 3 * time.Hour}, {240 * time.Hour, RegretFor - regretLeast}, {-time.Hour, 0},

@@ -90,7 +90,10 @@ type Member interface {
 type Replicator struct {
 	Config
 
-	wake    chan struct{} // capacity 1; signals that a step is needed
+	// View is that of the last step. Only the goroutine that runs runReconcileLoop uses it.
+	View View
+
+	wake    signal        // a step is needed
 	urgent  chan struct{} // capacity 1; signals that a replica needs to be verified or repaired
 	fetches sync.WaitGroup
 	results chan fetchResult // capacity FetchesMax, enough for all downloads whose result was not processed yet
@@ -100,11 +103,8 @@ type Replicator struct {
 	reported map[content.ID]time.Time // when a difference between the store and the group's state was last reported to the leader
 	leader   peer.ID                  // the group's leader at the last step of the loop
 	active   map[content.ID]context.CancelFunc
-	State    *pinset.State // the group's state at the last step of the loop
-	epoch    pinset.Digest // epoch of State, see EpochOfState
 	unpinned map[content.ID]ending
-	released time.Time // time of the last check for replicas to delete
-	plan     *pinset.Plan
+	released time.Time    // time of the last check for replicas to delete
 	queue    []content.ID // content to download now
 
 	volunteered    map[content.ID]bool // see volunteer.go
@@ -159,7 +159,7 @@ func Open(ctx context.Context, c Config) *Replicator {
 	c.Regret = cmp.Or(c.Regret, RegretFor)
 	r := &Replicator{
 		Config:   c,
-		wake:     make(chan struct{}, 1),
+		wake:     newSignal(),
 		urgent:   make(chan struct{}, 1),
 		results:  make(chan fetchResult, FetchesMax),
 		retries:  retries{tries: map[content.ID]retryState{}},
@@ -202,7 +202,7 @@ func (r *Replicator) Run(ctx context.Context) error {
 }
 
 // Wake makes the Replicator compare its replicas with the plan again soon.
-func (r *Replicator) Wake() { chans.TrySend(r.wake, struct{}{}) }
+func (r *Replicator) Wake() { r.wake.send() }
 
 func (r *Replicator) runReconcileLoop(ctx context.Context) error {
 	defer r.collectFinishedFetches()
@@ -276,10 +276,8 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 	incomplete := slices.Concat(d.missing, withoutAttrs)
 	took = time.Since(now)
 
-	isStateNew := r.State == nil || r.State.Index() != state.Index()
-	r.State = state
-	r.plan = plan
-	r.epoch = EpochOfState(state)
+	isStateNew := r.View.State == nil || r.View.State.Index() != state.Index()
+	r.View = View{State: state, Plan: plan, Epoch: EpochOfState(state)}
 	r.queue = r.retries.listDueDownloads(incomplete, now)
 	r.forgetPinnedEndings()
 	if isStateNew {

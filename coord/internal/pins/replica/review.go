@@ -89,7 +89,7 @@ func (r *Replicator) ReviewSoon(lookup string) {
 // keepReviewing is woken by each step of reconcileStore that has no pin to download.
 func (r *Replicator) keepReviewing(ctx context.Context) error {
 	for chans.Await(ctx, r.reviews.wake) == nil {
-		if !r.isUpToDate() {
+		if !isUpToDate(r.Raft) {
 			r.reviews.index, r.reviews.members = 0, nil // others may have missed this member, so it reviews all names afterwards
 			continue
 		}

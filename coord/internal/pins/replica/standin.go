@@ -40,7 +40,7 @@ func (r *Replicator) keepStandingIn(ctx context.Context) error {
 	for chans.Await(ctx, r.Member.NextPulse()) == nil {
 		hasNews := r.Raft.FSM.View(nil) != seen
 		isDue := len(last) > 0 && !time.Now().Before(askAt)
-		if !(hasNews || isDue) || !r.isUpToDate() {
+		if !(hasNews || isDue) || !isUpToDate(r.Raft) {
 			continue
 		}
 

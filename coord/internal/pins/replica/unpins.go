@@ -21,9 +21,9 @@ type unpinNote struct {
 // collectUnpins returns the notes for a pinned content. It inherits those of the other versions, because these may go first.
 func (r *Replicator) collectUnpins(id content.ID, earlier []unpinNote) []unpinNote {
 	notes := slices.Clone(earlier)
-	for lookup := range r.State.NamesOf(id) {
+	for lookup := range r.View.State.NamesOf(id) {
 		notes = append(notes, r.findUnpinNotes(lookup)...)
-		for _, b := range r.State.History(lookup) {
+		for _, b := range r.View.State.History(lookup) {
 			if b.ID.IsZero() {
 				notes = append(notes, unpinNote{lookup, b.By, b.Index})
 			}
