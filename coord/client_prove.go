@@ -123,7 +123,7 @@ func (cl *Client) challengeMember(ctx context.Context, name Peer, p Pin) (proved
 	err = cl.c.copies.CheckProofs(ctx, id, p, cl.memberAddrInfo(id))
 	if g, none := cl.c.groupByID(cl.group); none == nil && errors.Is(err, share.ErrUnproven) && ctx.Err() == nil {
 		if r := g.replicator.Load(); r != nil {
-			r.Accuse(wire.Accusation{Peer: name, ID: p.ID})
+			r.Reporter.Accuse(wire.Accusation{Peer: name, ID: p.ID})
 		}
 	}
 	return err == nil

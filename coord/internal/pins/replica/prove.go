@@ -41,7 +41,7 @@ func (r *Replicator) keepRequestingProofs(ctx context.Context) error {
 		for _, id := range SampleReplicas(state, p, 1) {
 			if err := r.requestReplicaProof(ctx, state, p, id); errors.Is(err, share.ErrUnproven) {
 				r.Log.Info("a member failed to prove a replica", "peer", p, "id", id, "err", err)
-				r.Accuse(wire.Accusation{Peer: p, ID: id})
+				r.Reporter.Accuse(wire.Accusation{Peer: p, ID: id})
 			}
 		}
 	}

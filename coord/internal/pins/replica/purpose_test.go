@@ -9,17 +9,13 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
-type namedMember struct{ Member }
-
-func (namedMember) Name() string { return "office" }
-
 func TestNewEpochKeepsTheAgeOfAReplica(t *testing.T) {
 	id := content.ID{1}
 	group := record.GroupID{2}
 	epoch := pinset.Digest{3}
 	since := time.Unix(1e9, 0)
 	cs := &Inventory{purposes: map[content.ID][]Purpose{id: {{Group: group, Since: since}}}}
-	r := &Replicator{Config: Config{Group: group, Copies: cs, Member: namedMember{}}, View: View{State: pinset.New(), Epoch: epoch}}
+	r := &Replicator{Config: Config{Group: group, Copies: cs, Member: &fakeMember{}}, View: View{State: pinset.New(), Epoch: epoch}}
 	r.recordPurposes([]pinRef{{id: id}})
 	if got := cs.PurposesOf(id); len(got) != 1 || got[0].Epoch != epoch || !got[0].Since.Equal(since) {
 		t.Errorf("PurposesOf = %v, want the new epoch and the time %v", got, since)

@@ -114,7 +114,7 @@ func (r *Replicator) requestHolderProofs(ctx context.Context, id content.ID) (pr
 		err := r.requestReplicaProof(ctx, state, p, id)
 		if errors.Is(err, share.ErrUnproven) {
 			r.Log.Warn("a replica is kept because another member failed to prove its own", "peer", p, "id", id, "err", err)
-			r.Accuse(wire.Accusation{Peer: p, ID: id})
+			r.Reporter.Accuse(wire.Accusation{Peer: p, ID: id})
 		}
 		if err != nil {
 			return nil

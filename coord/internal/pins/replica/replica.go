@@ -93,6 +93,8 @@ type Replicator struct {
 	// View is that of the last step. Only the goroutine that runs runReconcileLoop uses it.
 	View View
 
+	Reporter *Reporter
+
 	wake    signal        // a step is needed
 	urgent  chan struct{} // capacity 1; signals that a replica needs to be verified or repaired
 	fetches sync.WaitGroup
@@ -100,8 +102,6 @@ type Replicator struct {
 
 	// Only used by the goroutine that runs the method runReconcileLoop:
 	retries  retries
-	reported map[content.ID]time.Time // when a difference between the store and the group's state was last reported to the leader
-	leader   peer.ID                  // the group's leader at the last step of the loop
 	active   map[content.ID]context.CancelFunc
 	unpinned map[content.ID]ending
 	released time.Time    // time of the last check for replicas to delete
@@ -124,17 +124,15 @@ type Replicator struct {
 	awaitsPins atomic.Bool // a pin is to be downloaded, so earlier versions wait
 	labeling   sync.Mutex  // held while a purpose is read, changed and saved
 
-	mu         sync.Mutex
-	lastReport time.Time                     // guarded by mu: time of the last successful report
-	problems   map[content.ID]report.Problem // guarded by mu: why the last download failed
-	accused    []wire.Accusation             // guarded by mu: failed proofs that were not reported yet
-	repairs    []content.ID                  // guarded by mu: replicas to verify after those in the field suspected, but before all others
-	suspected  []content.ID                  // guarded by mu: replicas to verify first
-	discards   map[content.ID][]Discard      // guarded by mu
-	awaiting   map[content.ID]bool           // guarded by mu: see awaitsSuccessor
-	declined   map[content.ID]declinedPin    // guarded by mu
-	refusals   map[content.ID]refusal        // guarded by mu: for the downloads with ProblemRoom
-	proofs     map[content.ID]proofState     // for each content, the last proof that the members chosen to store it have their replicas
+	mu        sync.Mutex
+	problems  map[content.ID]report.Problem // guarded by mu: why the last download failed
+	repairs   []content.ID                  // guarded by mu: replicas to verify after those in the field suspected, but before all others
+	suspected []content.ID                  // guarded by mu: replicas to verify first
+	discards  map[content.ID][]Discard      // guarded by mu
+	awaiting  map[content.ID]bool           // guarded by mu: see awaitsSuccessor
+	declined  map[content.ID]declinedPin    // guarded by mu
+	refusals  map[content.ID]refusal        // guarded by mu: for the downloads with ProblemRoom
+	proofs    map[content.ID]proofState     // for each content, the last proof that the members chosen to store it have their replicas
 
 	discardsApplied chan struct{} // guarded by mu: closed and replaced after each check for replicas to delete
 
@@ -163,7 +161,6 @@ func Open(ctx context.Context, c Config) *Replicator {
 		urgent:   make(chan struct{}, 1),
 		results:  make(chan fetchResult, FetchesMax),
 		retries:  retries{tries: map[content.ID]retryState{}},
-		reported: map[content.ID]time.Time{},
 		active:   map[content.ID]context.CancelFunc{},
 		problems: map[content.ID]report.Problem{},
 		attrs:    knownAttrs{stored: map[content.ID][]content.ID{}},
@@ -183,6 +180,8 @@ func Open(ctx context.Context, c Config) *Replicator {
 	r.loans.open(c, loansName)
 	r.displaced.open(c, displacedName)
 	r.countLoans()
+
+	r.Reporter = newReporter(c, r.wake)
 	return r
 }
 
@@ -191,7 +190,7 @@ func (r *Replicator) Run(ctx context.Context) error {
 
 	tasks, ctx := errgroup.WithContext(ctx)
 	tasks.Go(func() error { return r.runReconcileLoop(ctx) })
-	tasks.Go(func() error { return r.sendHeartbeats(ctx) })
+	tasks.Go(func() error { return r.Reporter.sendHeartbeats(ctx) })
 	tasks.Go(func() error { return r.keepScrubbing(ctx) })
 	tasks.Go(func() error { return r.watchForDamagedReplicas(ctx) })
 	tasks.Go(func() error { return r.keepRequestingProofs(ctx) })
@@ -296,14 +295,14 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 	r.startFetches(ctx)
 
 	d.spare = slices.DeleteFunc(d.spare, func(id content.ID) bool { return !r.checkOrRequestProofs(id, now) })
-	r.reportChangesToLeader(ctx, d, now)
+	r.Reporter.reportChangesToLeader(ctx, r.Raft.Leader(), d, now)
 	r.setRepairQueue(append(d.repair, r.listDamagedVersions(have)...))
 
 	r.awaitsPins.Store(r.isAnyUntried(d.missing))
 	if !r.awaitsPins.Load() {
 		chans.TrySend(r.reviews.wake, struct{}{})
 	}
-	r.leader = r.Raft.Leader()
+	r.Reporter.noteLeader(r.Raft.Leader())
 
 	differences := len(d.missing) + len(d.gone) + len(d.stored) + len(d.spare) + len(d.repair)
 	settled = differences == 0 && len(d.drop) <= len(r.unpinned)+r.pinnedVersions

@@ -2,12 +2,15 @@ package replica
 
 import (
 	"context"
+	"log/slog"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord/internal/state/pinset"
+	"github.com/p2pshare/p2pshare/coord/internal/state/raftnode"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -21,14 +24,45 @@ const (
 	ownTimerBelow = time.Second
 )
 
-func (r *Replicator) reportChangesToLeader(ctx context.Context, d storeDiff, now time.Time) {
-	leader := r.Raft.Leader()
+// Reporter sends this member's reports and heartbeats to the leader. It owns the record of what was sent, and the
+// accusations that wait for the next report.
+type Reporter struct {
+	self     pinset.Peer
+	raft     *raftnode.Node
+	copies   *Inventory
+	member   Member
+	log      *slog.Logger
+	wakeLoop signal
+
+	// Only used by the Replicator's loop:
+	reported map[content.ID]time.Time // when a difference between the store and the group's state was last reported
+	leader   peer.ID                  // the group's leader at the last step
+
+	mu         sync.Mutex
+	lastReport time.Time         // guarded by mu: time of the last successful report
+	accused    []wire.Accusation // guarded by mu: failed proofs that were not reported yet
+}
+
+func newReporter(c Config, wakeLoop signal) *Reporter {
+	return &Reporter{
+		self:     c.Self,
+		raft:     c.Raft,
+		copies:   c.Copies,
+		member:   c.Member,
+		log:      c.Log,
+		wakeLoop: wakeLoop,
+		reported: map[content.ID]time.Time{},
+	}
+}
+
+func (r *Reporter) reportChangesToLeader(ctx context.Context, leader peer.ID, d storeDiff, now time.Time) {
 	if leader == "" {
 		return
 	}
 	if leader != r.leader {
 		clear(r.reported) // a new leader does not know earlier reports
 	}
+
 	p := wire.Report{}
 	room := wire.ReportMax
 	pick := func(ids []content.ID) (list []content.ID) {
@@ -43,50 +77,60 @@ func (r *Replicator) reportChangesToLeader(ctx context.Context, d storeDiff, now
 		room -= len(list)
 		return list
 	}
+
 	p.Gone = pick(d.gone)
 	p.Held = pick(d.stored)
 	p.Spare = pick(d.spare)
+
 	r.mu.Lock()
 	p.Accused, r.accused = r.accused, nil
 	r.mu.Unlock()
+
 	if (room == wire.ReportMax && len(p.Accused) == 0) || !r.sendReport(ctx, leader, p) {
 		return
 	}
+
 	for _, id := range slices.Concat(p.Gone, p.Held, p.Spare) {
 		r.reported[id] = now
 	}
 	if room == 0 {
-		r.Wake() // some differences did not fit into this report
+		r.wakeLoop.send() // some differences did not fit into this report
 	}
 	maps.DeleteFunc(r.reported, func(_ content.ID, at time.Time) bool { return now.Sub(at) > 2*reportRetry })
 }
+
+// noteLeader records the group's leader at the end of a step.
+func (r *Reporter) noteLeader(leader peer.ID) { r.leader = leader }
 
 // sendHeartbeats sends an empty report when no other report was sent for a while. Changes of the membership,
 // the leader or the grace time are noticed at the next regular check of the group.
 //
 // It sends nothing while the disk with the replicas is not mounted. After the grace time, other members make
 // the replicas, as for a member that is offline.
-func (r *Replicator) sendHeartbeats(ctx context.Context) error {
+func (r *Reporter) sendHeartbeats(ctx context.Context) error {
 	var reportedTerm uint64 // term of the last leader that accepted a report
 	for {
 		var grace time.Duration
 		member := false
-		r.Raft.FSM.View(func(s *pinset.State) {
+		r.raft.FSM.View(func(s *pinset.State) {
 			grace = s.Grace()
-			_, member = s.Member(r.Self)
+			_, member = s.Member(r.self)
 		})
+
 		every := heartbeatInterval(grace)
-		leader := r.Raft.Leader()
-		term := r.Raft.Term()
-		if member && leader != "" && (term != reportedTerm || r.timeSinceReport() >= every) && !r.Copies.IsUnmounted() && r.sendReport(ctx, leader, wire.Report{}) {
+		leader := r.raft.Leader()
+		term := r.raft.Term()
+		isDue := member && leader != "" && (term != reportedTerm || r.timeSinceReport() >= every)
+		if isDue && !r.copies.IsUnmounted() && r.sendReport(ctx, leader, wire.Report{}) {
 			reportedTerm = term
 		}
+
 		var soon <-chan time.Time // needed if reports are more frequent than the regular checks of the group
 		if every < ownTimerBelow {
 			soon = time.After(every / 2)
 		}
 		select {
-		case <-r.Member.NextPulse():
+		case <-r.member.NextPulse():
 		case <-soon:
 		case <-ctx.Done():
 			return nil
@@ -94,7 +138,7 @@ func (r *Replicator) sendHeartbeats(ctx context.Context) error {
 	}
 }
 
-func (r *Replicator) timeSinceReport() time.Duration {
+func (r *Reporter) timeSinceReport() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return time.Since(r.lastReport)
@@ -102,11 +146,11 @@ func (r *Replicator) timeSinceReport() time.Duration {
 
 // sendReport sends a report to the leader, which may be this member. It returns true if the leader has
 // accepted the report.
-func (r *Replicator) sendReport(ctx context.Context, leader peer.ID, p wire.Report) (accepted bool) {
+func (r *Reporter) sendReport(ctx context.Context, leader peer.ID, p wire.Report) (accepted bool) {
 	ctx, cancel := context.WithTimeout(ctx, reportWait)
 	defer cancel()
-	if err := r.Member.Report(ctx, leader, p); err != nil {
-		r.Log.Debug("the leader does not take a report", "leader", leader, "err", err)
+	if err := r.member.Report(ctx, leader, p); err != nil {
+		r.log.Debug("the leader does not take a report", "leader", leader, "err", err)
 		return false
 	}
 	r.mu.Lock()
@@ -116,13 +160,13 @@ func (r *Replicator) sendReport(ctx context.Context, leader peer.ID, p wire.Repo
 }
 
 // Accuse reports a failed proof to the leader.
-func (r *Replicator) Accuse(a wire.Accusation) {
+func (r *Reporter) Accuse(a wire.Accusation) {
 	r.mu.Lock()
 	if len(r.accused) < wire.AccusationMax && !slices.Contains(r.accused, a) {
 		r.accused = append(r.accused, a)
 	}
 	r.mu.Unlock()
-	r.Wake()
+	r.wakeLoop.send()
 }
 
 // heartbeatInterval returns the longest time between two reports. A member is suspected to be offline after about
