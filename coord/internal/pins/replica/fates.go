@@ -192,7 +192,7 @@ func (r *Replicator) isCurrentSafe(id content.ID, now time.Time) bool {
 		return true
 	}
 	lacksReplica := func(holder pinset.Peer) bool { return !slices.Contains(pin.Copies, holder) }
-	return !slices.ContainsFunc(place.Holders, lacksReplica) && r.checkOrRequestProofs(id, now)
+	return !slices.ContainsFunc(place.Holders, lacksReplica) && r.prover.checkOrRequestProofs(r.View.Plan, id, now)
 }
 
 // keepVersionsInNewEpoch goes on keeping the versions that the group had replaced before it was recovered. Newer ones, of which

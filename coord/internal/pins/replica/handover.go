@@ -35,7 +35,7 @@ func (r *Replicator) handOverVersions(ctx context.Context, s *survey, wanted []r
 		isWanted := slices.ContainsFunc(wanted, func(w report.Version) bool { return w.ID == v.ID })
 		lacksCopy := func(holder pinset.Peer) bool { return !s.hasLastingCopy(holder, v) }
 		failsProof := func(holder pinset.Peer) bool {
-			return !r.hasAllAbilities(ctx, holder) || !r.requestVersionProof(ctx, holder, v)
+			return !hasAllAbilities(ctx, r.Member, holder) || !r.requestVersionProof(ctx, holder, v)
 		}
 		switch {
 		case s.isAnyHolderOffline(), isWanted && len(s.listTakers(v, r.Self)) > 0:

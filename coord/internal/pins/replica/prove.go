@@ -3,12 +3,15 @@ package replica
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord/internal/state/pinset"
+	"github.com/p2pshare/p2pshare/coord/internal/state/raftnode"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/node/kit/chans"
@@ -29,27 +32,58 @@ const (
 	challengeWait      = 15 * time.Second
 )
 
+// prover asks other members to prove their replicas. It owns the last proofs, and the queue of those that are needed.
+type prover struct {
+	self     pinset.Peer
+	raft     *raftnode.Node
+	copies   *Inventory
+	member   Member
+	scrub    time.Duration // see Config.Scrub
+	log      *slog.Logger
+	accuse   func(wire.Accusation)
+	wakeLoop signal
+
+	mu      sync.Mutex
+	proofs  map[content.ID]proofState // guarded by mu: the last proof by the planned holders of each content
+	toProve chan content.ID           // capacity proofsPending; hold mu when sending to it
+}
+
+func newProver(c Config, accuse func(wire.Accusation), wakeLoop signal) *prover {
+	return &prover{
+		self:     c.Self,
+		raft:     c.Raft,
+		copies:   c.Copies,
+		member:   c.Member,
+		scrub:    c.Scrub,
+		log:      c.Log,
+		accuse:   accuse,
+		wakeLoop: wakeLoop,
+		proofs:   map[content.ID]proofState{},
+		toProve:  make(chan content.ID, proofsPending),
+	}
+}
+
 // keepRequestingProofs regularly asks random members to prove a replica.
-func (r *Replicator) keepRequestingProofs(ctx context.Context) error {
-	tick := time.Tick(min(max(r.Scrub/ChallengesPerScrub, challengeEveryMin), challengeEveryMax))
+func (pv *prover) keepRequestingProofs(ctx context.Context) error {
+	tick := time.Tick(min(max(pv.scrub/ChallengesPerScrub, challengeEveryMin), challengeEveryMax))
 	for chans.Await(ctx, tick) == nil {
-		state := r.Raft.FSM.Clone()
-		p, ok := randomHolder(state, r.Self)
+		state := pv.raft.FSM.Clone()
+		p, ok := randomHolder(state, pv.self)
 		if !ok {
 			continue
 		}
 		for _, id := range SampleReplicas(state, p, 1) {
-			if err := r.requestReplicaProof(ctx, state, p, id); errors.Is(err, share.ErrUnproven) {
-				r.Log.Info("a member failed to prove a replica", "peer", p, "id", id, "err", err)
-				r.Reporter.Accuse(wire.Accusation{Peer: p, ID: id})
+			if err := pv.requestReplicaProof(ctx, state, p, id); errors.Is(err, share.ErrUnproven) {
+				pv.log.Info("a member failed to prove a replica", "peer", p, "id", id, "err", err)
+				pv.accuse(wire.Accusation{Peer: p, ID: id})
 			}
 		}
 	}
 	return nil
 }
 
-func (r *Replicator) requestReplicaProof(ctx context.Context, state *pinset.State, p pinset.Peer, id content.ID) error {
-	return r.Copies.Challenge(ctx, state, p, id, r.Member.AddrsOf)
+func (pv *prover) requestReplicaProof(ctx context.Context, state *pinset.State, p pinset.Peer, id content.ID) error {
+	return pv.copies.Challenge(ctx, state, p, id, pv.member.AddrsOf)
 }
 
 // Challenge asks a member, which may be this one, to prove its replica. It returns nil if the content is no longer

@@ -160,7 +160,7 @@ func (r *Replicator) judgePartialDownload(id content.ID) verdict {
 
 func (r *Replicator) judgeMovedReplica(id content.ID, f replicaFate, now time.Time) verdict {
 	place, _ := r.View.Plan.Place(id)
-	if slices.Contains(place.Holders, r.Self) || f.lookup != "" || !r.checkOrRequestProofs(id, now) {
+	if slices.Contains(place.Holders, r.Self) || f.lookup != "" || !r.prover.checkOrRequestProofs(r.View.Plan, id, now) {
 		return stays
 	}
 	return goesNow
@@ -175,9 +175,7 @@ func (r *Replicator) releaseReplica(ctx context.Context, id content.ID) {
 		return
 	}
 	r.Copies.Drop(ctx, id)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	delete(r.proofs, id)
+	r.prover.forgetProof(id)
 }
 
 // estimateUnpinTime returns the time at which content was unpinned or replaced. Normally this is now, because this member

@@ -29,21 +29,24 @@ const (
 
 // checkOrRequestProofs reports whether all planned holders have recently proved their replicas. If not, it requests a
 // check.
-func (r *Replicator) checkOrRequestProofs(id content.ID, now time.Time) (proved bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	x := r.proofs[id]
+func (pv *prover) checkOrRequestProofs(plan *pinset.Plan, id content.ID, now time.Time) (proved bool) {
+	pv.mu.Lock()
+	defer pv.mu.Unlock()
+
+	x := pv.proofs[id]
 	if !x.at.IsZero() && now.Sub(x.at) < proofValidFor {
-		if place, _ := r.View.Plan.Place(id); slices.Equal(place.Holders, x.by) {
+		if place, _ := plan.Place(id); slices.Equal(place.Holders, x.by) {
 			return true
 		}
 	}
-	if now.Before(x.retryAt) || len(r.toProve) >= cap(r.toProve) {
+
+	if now.Before(x.retryAt) || len(pv.toProve) >= cap(pv.toProve) {
 		return false
 	}
+
 	x.retryAt = now.Add(challengeWait + proofRetry)
-	r.proofs[id] = x
-	r.toProve <- id // does not block: the capacity was checked above, and only this function sends, with r.mu held
+	pv.proofs[id] = x
+	pv.toProve <- id // does not block: the capacity was checked above, and only this function sends, with pv.mu held
 	return false
 }
 
@@ -55,15 +58,15 @@ type proofState struct {
 	by          []pinset.Peer
 }
 
-// requestQueuedProofs asks other members to prove their replicas of the contents in r.toProve.
-func (r *Replicator) requestQueuedProofs(ctx context.Context) error {
+// requestQueuedProofs asks other members to prove their replicas of the contents in pv.toProve.
+func (pv *prover) requestQueuedProofs(ctx context.Context) error {
 	var tasks errgroup.Group
 	for range proofsMax {
 		tasks.Go(func() error {
 			for {
 				select {
-				case id := <-r.toProve:
-					r.recordProof(id, r.requestHolderProofs(ctx, id))
+				case id := <-pv.toProve:
+					pv.recordProof(id, pv.requestHolderProofs(ctx, id))
 				case <-ctx.Done():
 					return nil
 				}
@@ -74,47 +77,56 @@ func (r *Replicator) requestQueuedProofs(ctx context.Context) error {
 }
 
 // recordProof stores which holders have proved their replicas; nil: the check failed.
-func (r *Replicator) recordProof(id content.ID, by []pinset.Peer) {
+func (pv *prover) recordProof(id content.ID, by []pinset.Peer) {
 	now := time.Now()
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	pv.mu.Lock()
+	defer pv.mu.Unlock()
+
 	x := proofState{retryAt: now.Add(proofRetry)}
 	if by != nil {
 		x.at = now
 		x.by = by
-		r.Wake()
+		pv.wakeLoop.send()
 	}
-	r.proofs[id] = x
-	for id, x := range r.proofs {
-		if len(r.proofs) <= cap(r.toProve) {
+	pv.proofs[id] = x
+
+	for id, x := range pv.proofs {
+		if len(pv.proofs) <= cap(pv.toProve) {
 			break
 		}
 		if now.After(x.retryAt) && now.Sub(x.at) > proofValidFor {
-			delete(r.proofs, id)
+			delete(pv.proofs, id)
 		}
 	}
 }
 
+// forgetProof is called when a replica is deleted; see proofState.
+func (pv *prover) forgetProof(id content.ID) {
+	pv.mu.Lock()
+	defer pv.mu.Unlock()
+	delete(pv.proofs, id)
+}
+
 // requestHolderProofs asks the planned holders of some content to prove their replicas. It returns the holders if
 // all succeed, otherwise nil. It reports failures to the leader.
-func (r *Replicator) requestHolderProofs(ctx context.Context, id content.ID) (provedBy []pinset.Peer) {
-	state, plan := r.Raft.Plan()
+func (pv *prover) requestHolderProofs(ctx context.Context, id content.ID) (provedBy []pinset.Peer) {
+	state, plan := pv.raft.Plan()
 	place, pinned := plan.Place(id)
 	if !pinned || len(place.Holders) == 0 {
 		return nil
 	}
 	for _, p := range place.Holders[:min(len(place.Holders), holdersAskedMax)] {
-		if p == r.Self && r.Copies.Has(id) {
+		if p == pv.self && pv.copies.Has(id) {
 			continue
 		}
-		if !r.hasAllAbilities(ctx, p) {
+		if !hasAllAbilities(ctx, pv.member, p) {
 			return nil
 		}
 
-		err := r.requestReplicaProof(ctx, state, p, id)
+		err := pv.requestReplicaProof(ctx, state, p, id)
 		if errors.Is(err, share.ErrUnproven) {
-			r.Log.Warn("a replica is kept because another member failed to prove its own", "peer", p, "id", id, "err", err)
-			r.Reporter.Accuse(wire.Accusation{Peer: p, ID: id})
+			pv.log.Warn("a replica is kept because another member failed to prove its own", "peer", p, "id", id, "err", err)
+			pv.accuse(wire.Accusation{Peer: p, ID: id})
 		}
 		if err != nil {
 			return nil
@@ -124,9 +136,9 @@ func (r *Replicator) requestHolderProofs(ctx context.Context, id content.ID) (pr
 }
 
 // hasAllAbilities is false for a member that is offline or needs an update of p2pshare. Its copy justifies no deletion.
-func (r *Replicator) hasAllAbilities(ctx context.Context, member pinset.Peer) bool {
+func hasAllAbilities(ctx context.Context, self Member, member pinset.Peer) bool {
 	ctx, cancel := context.WithTimeout(ctx, challengeWait)
 	defer cancel()
-	a, err := r.Member.Ask(ctx, member, wire.Request{Op: wire.OpStatus, Read: wire.ReadStale})
+	a, err := self.Ask(ctx, member, wire.Request{Op: wire.OpStatus, Read: wire.ReadStale})
 	return err == nil && a.Status != nil && !a.Status.IsOutdated()
 }

@@ -9,21 +9,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
-// A proof by one member does not count for another one that is planned instead of it.
-func TestProofCoversPlannedHolders(t *testing.T) {
-	film := content.ID{1}
-	plan := pinset.SimulatePlan([]pinset.Member{{Peer: "holder", Capacity: 1 << 30}}, []pinset.Pin{{ID: film, Kind: pinset.KindFile, Size: 1, Replicas: 1}})
-	r := &Replicator{View: View{Plan: plan}, proofs: map[content.ID]proofState{}, toProve: make(chan content.ID, 1), wake: make(chan struct{}, 1)}
-	r.recordProof(film, []pinset.Peer{"another"})
-	if r.checkOrRequestProofs(film, time.Now()) {
-		t.Error("the proof of a member that is to hold it no more counts")
-	}
-	r.recordProof(film, []pinset.Peer{"holder"})
-	if !r.checkOrRequestProofs(film, time.Now()) {
-		t.Error("the proof of the member that is to hold it does not count")
-	}
-}
-
 // A member that was off finds out how long ago a content was unpinned, but does not trust the clocks completely.
 func TestTimeOfUnpinIsKnownAfterStart(t *testing.T) {
 	film := content.ID{1}

@@ -94,6 +94,7 @@ type Replicator struct {
 	View View
 
 	Reporter *Reporter
+	prover   *prover
 
 	wake    signal        // a step is needed
 	urgent  chan struct{} // capacity 1; signals that a replica needs to be verified or repaired
@@ -132,11 +133,9 @@ type Replicator struct {
 	awaiting  map[content.ID]bool           // guarded by mu: see awaitsSuccessor
 	declined  map[content.ID]declinedPin    // guarded by mu
 	refusals  map[content.ID]refusal        // guarded by mu: for the downloads with ProblemRoom
-	proofs    map[content.ID]proofState     // for each content, the last proof that the members chosen to store it have their replicas
 
 	discardsApplied chan struct{} // guarded by mu: closed and replaced after each check for replicas to delete
 
-	toProve chan content.ID // capacity proofsPending; hold mu when sending to it
 }
 
 // Open reads the store, and retries until it succeeds. It returns nil if ctx ends first.
@@ -169,8 +168,6 @@ func Open(ctx context.Context, c Config) *Replicator {
 		declined: map[content.ID]declinedPin{},
 		standIns: standIns{chosen: map[content.ID]bool{}},
 		refusals: map[content.ID]refusal{},
-		proofs:   map[content.ID]proofState{},
-		toProve:  make(chan content.ID, proofsPending),
 		reviews:  reviews{wake: make(chan struct{}, 1), offered: map[string]bool{}},
 		copying:  versionCopies{attrsTries: map[content.ID]int{}, declined: map[content.ID]declinedVersion{}},
 
@@ -182,6 +179,7 @@ func Open(ctx context.Context, c Config) *Replicator {
 	r.countLoans()
 
 	r.Reporter = newReporter(c, r.wake)
+	r.prover = newProver(c, r.Reporter.Accuse, r.wake)
 	return r
 }
 
@@ -193,8 +191,8 @@ func (r *Replicator) Run(ctx context.Context) error {
 	tasks.Go(func() error { return r.Reporter.sendHeartbeats(ctx) })
 	tasks.Go(func() error { return r.keepScrubbing(ctx) })
 	tasks.Go(func() error { return r.watchForDamagedReplicas(ctx) })
-	tasks.Go(func() error { return r.keepRequestingProofs(ctx) })
-	tasks.Go(func() error { return r.requestQueuedProofs(ctx) })
+	tasks.Go(func() error { return r.prover.keepRequestingProofs(ctx) })
+	tasks.Go(func() error { return r.prover.requestQueuedProofs(ctx) })
 	tasks.Go(func() error { return r.keepReviewing(ctx) })
 	tasks.Go(func() error { return r.keepStandingIn(ctx) })
 	return tasks.Wait()
@@ -294,7 +292,7 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 	r.retryWithMoreRoom()
 	r.startFetches(ctx)
 
-	d.spare = slices.DeleteFunc(d.spare, func(id content.ID) bool { return !r.checkOrRequestProofs(id, now) })
+	d.spare = slices.DeleteFunc(d.spare, func(id content.ID) bool { return !r.prover.checkOrRequestProofs(r.View.Plan, id, now) })
 	r.Reporter.reportChangesToLeader(ctx, r.Raft.Leader(), d, now)
 	r.setRepairQueue(append(d.repair, r.listDamagedVersions(have)...))
 
