@@ -335,7 +335,7 @@ func (g server) answerStatus(n *raftnode.Node, origin requestOrigin) (wire.Answe
 		st.DiskBroken = !st.DiskAway && r.HasProblem(report.ProblemDisk)
 		state := n.FSM.Clone()
 		st.Displaced = r.ListDisplacingNames(state)
-		st.Damaged = r.ListDamagedNames(state)
+		st.Damaged = r.Labels.ListDamagedNames(state)
 	}
 	if l := n.Leader(); l != "" {
 		st.Leader = pinset.Peer(l.String())

@@ -72,7 +72,7 @@ func (q replicaQuery) addVersions(a *wire.Answer) {
 	a.Versions, nextIntact = replica.SelectPage(intact, q.Before)
 	a.DamagedVersions, nextDamaged = replica.SelectPage(damaged, q.Before)
 	a.Before = max(nextIntact, nextDamaged)
-	a.Unpins = q.replicator.ListUnpins(q.Lookup)
+	a.Unpins = q.replicator.Labels.ListUnpins(q.Lookup)
 }
 
 func (q replicaQuery) describeHolding(id content.ID) Holding {
@@ -100,7 +100,7 @@ func (q replicaQuery) describeHolding(id content.ID) Holding {
 	x.KeepsFirst = true
 	x.AwaitsAttrs = pin.Kind == KindDir && (q.isBehind || q.replicator.LacksAttrs(pin))
 	if q.After == 0 { // the caller knows no pin
-		x.LastSource = q.replicator.LastSource(id)
+		x.LastSource = q.replicator.Labels.LastSource(id)
 	}
 	return x
 }

@@ -137,7 +137,7 @@ func (r *Replicator) dropPartialVersion(ctx context.Context, id content.ID) {
 // copyVersion does nothing if this member lists the version already. newer is a replica with similar files.
 func (r *Replicator) copyVersion(ctx context.Context, s *survey, v report.Version, newer content.ID) error {
 	l := label{Lookup: s.lookup, Name: v.Name, By: v.By, At: v.At, Index: v.Index, Original: v.Original, IsHearsay: !s.isLogged(v)}
-	labels := r.findLabels(s.state, v.ID)
+	labels := r.Labels.findLabels(s.state, v.ID)
 	isHere := r.Copies.Has(v.ID)
 	switch {
 	case isHere && slices.Equal(labels, mergeLabels(labels, l)):
@@ -158,7 +158,7 @@ func (r *Replicator) copyVersion(ctx context.Context, s *survey, v report.Versio
 	if err := r.downloadVersion(ctx, v, o, progress); err != nil {
 		return err
 	}
-	r.addLabel(s.state, v.ID, l)
+	r.Labels.addLabel(s.state, v.ID, l)
 	return nil
 }
 

@@ -11,9 +11,9 @@ import (
 const damagedListedMax = 8
 
 // ListDamagedNames returns the lookup forms of some pinned names of which this member has a damaged earlier version.
-func (r *Replicator) ListDamagedNames(state *pinset.State) (lookups []string) {
-	for _, id := range r.Copies.listDamaged() {
-		for _, l := range r.findLabels(state, id) {
+func (lb *Labels) ListDamagedNames(state *pinset.State) (lookups []string) {
+	for _, id := range lb.copies.listDamaged() {
+		for _, l := range lb.findLabels(state, id) {
 			current, _ := state.Resolve(l.Lookup)
 			if !current.ID.IsZero() && current.ID != id {
 				lookups = append(lookups, l.Lookup)

@@ -20,7 +20,7 @@ type shelf map[string][]storedVersion
 func (r *Replicator) fillShelf(ids []content.ID) shelf {
 	byName := map[string][]content.ID{}
 	for _, id := range ids {
-		for _, l := range r.findLabels(r.View.State, id) {
+		for _, l := range r.Labels.findLabels(r.View.State, id) {
 			byName[l.Lookup] = append(byName[l.Lookup], id)
 		}
 	}
@@ -47,7 +47,7 @@ func (r *Replicator) listStored(state *pinset.State, lookup string, known []cont
 
 	for id := range ids {
 		x, here := r.Copies.Replica(id)
-		for _, l := range r.findLabels(state, id) {
+		for _, l := range r.Labels.findLabels(state, id) {
 			if here && l.Lookup == lookup {
 				versions = append(versions, storedVersion{Binding: l.describe(x), isSolid: !x.Damaged && !x.Adopted, isHearsay: l.IsHearsay, isFirst: l.IsFirst})
 			}
@@ -94,7 +94,7 @@ func (r *Replicator) judgeUnpinned(all shelf, now time.Time) map[content.ID]repl
 		if len(versions) == 0 {
 			continue
 		}
-		r.keepVersionsInNewEpoch(history, versions)
+		r.Labels.keepVersionsInNewEpoch(r.View, history, versions)
 
 		removal := findRemoval(history)
 		name := nameStatus{removal: removal.Index}
@@ -193,23 +193,4 @@ func (r *Replicator) isCurrentSafe(id content.ID, now time.Time) bool {
 	}
 	lacksReplica := func(holder pinset.Peer) bool { return !slices.Contains(pin.Copies, holder) }
 	return !slices.ContainsFunc(place.Holders, lacksReplica) && r.prover.checkOrRequestProofs(r.View.Plan, id, now)
-}
-
-// keepVersionsInNewEpoch goes on keeping the versions that the group had replaced before it was recovered. Newer ones, of which
-// the recovered state knows nothing, remain leftovers.
-func (r *Replicator) keepVersionsInNewEpoch(history []pinset.Binding, versions []storedVersion) {
-	group, _ := r.View.State.Group()
-	i := slices.IndexFunc(history, func(b pinset.Binding) bool { return b.Index < group.EpochIndex })
-	if i < 0 || history[i].ID.IsZero() {
-		return
-	}
-	r.labeling.Lock()
-	defer r.labeling.Unlock()
-	for _, v := range versions {
-		isKnown := v.Index > 0 && v.Index <= history[i].Index
-		if p, found := r.Copies.findPurpose(v.ID, r.Group); found && isKnown && p.Epoch != r.View.Epoch {
-			p.Epoch = r.View.Epoch
-			r.savePurposes(map[content.ID]Purpose{v.ID: p})
-		}
-	}
 }

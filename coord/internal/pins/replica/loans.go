@@ -172,7 +172,7 @@ func (r *Replicator) chooseDisplaced(l loan) (chosen []pinset.Binding) {
 	for _, id := range r.Copies.measureSpace(candidates).chooseToFree(needed, candidates) {
 		x, _ := r.findSpare(id)
 		x.binding.ID = id // a content without a name has no binding
-		for _, label := range r.findLabels(r.View.State, id) {
+		for _, label := range r.Labels.findLabels(r.View.State, id) {
 			if label.Lookup == x.lookup {
 				x.binding.At = min(x.binding.At, label.At) // a list of versions always has the first date of a content
 			}

@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"iter"
+	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/state/pinset"
@@ -106,49 +108,86 @@ func (cs *Inventory) IsForOthers(id content.ID, group record.GroupID) bool {
 	return slices.ContainsFunc(cs.PurposesOf(id), func(p Purpose) bool { return p.Group != group })
 }
 
+// Labels reads and writes one group's purposes in the Inventory, with their labels and their notes of unpins. It owns the
+// lock that orders the changes.
+type Labels struct {
+	group     record.GroupID
+	groupName func() string
+	copies    *Inventory
+	log       *slog.Logger
+
+	mu sync.Mutex // held while a purpose is read, changed and saved
+}
+
+func newLabels(c Config) *Labels {
+	return &Labels{group: c.Group, groupName: c.Member.Name, copies: c.Copies, log: c.Log}
+}
+
 // recordPurposes records that replicas are kept or planned for this group, and labels them.
-func (r *Replicator) recordPurposes(useful []pinRef) {
-	r.labeling.Lock()
-	defer r.labeling.Unlock()
+func (lb *Labels) recordPurposes(view View, useful []pinRef) {
+	lb.mu.Lock()
+	defer lb.mu.Unlock()
+
 	changed := map[content.ID]Purpose{}
 	for _, ref := range useful {
-		p, found := r.Copies.findPurpose(ref.id, r.Group)
-		if found && p.Epoch == r.View.Epoch && p.note.PinIndex == ref.index {
+		p, found := lb.copies.findPurpose(ref.id, lb.group)
+		if found && p.Epoch == view.Epoch && p.note.PinIndex == ref.index {
 			continue
 		}
 		if !found {
-			p = Purpose{Group: r.Group, Since: time.Now()}
+			p = Purpose{Group: lb.group, Since: time.Now()}
 		}
-		pin, _ := r.View.State.Pin(ref.id)
-		p.Name = r.Member.Name() + "/"
-		p.Epoch = r.View.Epoch
+
+		pin, _ := view.State.Pin(ref.id)
+		p.Name = lb.groupName() + "/"
+		p.Epoch = view.Epoch
 		p.note.PinIndex = pin.Index
-		p.note.Labels = addLabels(p.note.Labels, r.View.State, pin)
-		p.note.Unpins = r.collectUnpins(ref.id, p.note.Unpins)
-		for _, b := range r.View.State.NamesOf(ref.id) {
+		p.note.Labels = addLabels(p.note.Labels, view.State, pin)
+		p.note.Unpins = lb.collectUnpins(view, ref.id, p.note.Unpins)
+		for _, b := range view.State.NamesOf(ref.id) {
 			p.Name += b.Name
 			break
 		}
 		changed[ref.id] = p
 	}
-	r.savePurposes(changed)
+	lb.savePurposes(changed)
 }
 
 // addLabel records that a replica is kept for this group as an earlier version.
-func (r *Replicator) addLabel(state *pinset.State, id content.ID, l label) {
-	r.labeling.Lock()
-	defer r.labeling.Unlock()
-	p, found := r.Copies.findPurpose(id, r.Group)
+func (lb *Labels) addLabel(state *pinset.State, id content.ID, l label) {
+	lb.mu.Lock()
+	defer lb.mu.Unlock()
+	p, found := lb.copies.findPurpose(id, lb.group)
 	if !found {
-		p = Purpose{Group: r.Group, Epoch: EpochOfState(state), Since: time.Now(), Name: r.Member.Name() + "/" + l.Name}
+		p = Purpose{Group: lb.group, Epoch: EpochOfState(state), Since: time.Now(), Name: lb.groupName() + "/" + l.Name}
 	}
-	p.note.Labels = mergeLabels(r.findLabels(state, id), l)
-	r.savePurposes(map[content.ID]Purpose{id: p})
+	p.note.Labels = mergeLabels(lb.findLabels(state, id), l)
+	lb.savePurposes(map[content.ID]Purpose{id: p})
 }
 
-func (r *Replicator) savePurposes(changed map[content.ID]Purpose) {
-	if err := r.Copies.putPurposes(changed); err != nil {
-		r.Log.Warn("recording the groups of a replica failed: unpinned replicas may stay on the disk", "err", err)
+// keepVersionsInNewEpoch goes on keeping the versions that the group had replaced before it was recovered. Newer ones, of which
+// the recovered state knows nothing, remain leftovers.
+func (lb *Labels) keepVersionsInNewEpoch(view View, history []pinset.Binding, versions []storedVersion) {
+	group, _ := view.State.Group()
+	i := slices.IndexFunc(history, func(b pinset.Binding) bool { return b.Index < group.EpochIndex })
+	if i < 0 || history[i].ID.IsZero() {
+		return
+	}
+
+	lb.mu.Lock()
+	defer lb.mu.Unlock()
+	for _, v := range versions {
+		isKnown := v.Index > 0 && v.Index <= history[i].Index
+		if p, found := lb.copies.findPurpose(v.ID, lb.group); found && isKnown && p.Epoch != view.Epoch {
+			p.Epoch = view.Epoch
+			lb.savePurposes(map[content.ID]Purpose{v.ID: p})
+		}
+	}
+}
+
+func (lb *Labels) savePurposes(changed map[content.ID]Purpose) {
+	if err := lb.copies.putPurposes(changed); err != nil {
+		lb.log.Warn("recording the groups of a replica failed: unpinned replicas may stay on the disk", "err", err)
 	}
 }
 

@@ -15,8 +15,8 @@ func TestNewEpochKeepsTheAgeOfAReplica(t *testing.T) {
 	epoch := pinset.Digest{3}
 	since := time.Unix(1e9, 0)
 	cs := &Inventory{purposes: map[content.ID][]Purpose{id: {{Group: group, Since: since}}}}
-	r := &Replicator{Config: Config{Group: group, Copies: cs, Member: &fakeMember{}}, View: View{State: pinset.New(), Epoch: epoch}}
-	r.recordPurposes([]pinRef{{id: id}})
+	lb := newLabels(Config{Group: group, Copies: cs, Member: &fakeMember{}})
+	lb.recordPurposes(View{State: pinset.New(), Epoch: epoch}, []pinRef{{id: id}})
 	if got := cs.PurposesOf(id); len(got) != 1 || got[0].Epoch != epoch || !got[0].Since.Equal(since) {
 		t.Errorf("PurposesOf = %v, want the new epoch and the time %v", got, since)
 	}

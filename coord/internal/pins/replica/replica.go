@@ -95,6 +95,7 @@ type Replicator struct {
 
 	Reporter *Reporter
 	prover   *prover
+	Labels   *Labels
 
 	wake    signal        // a step is needed
 	urgent  chan struct{} // capacity 1; signals that a replica needs to be verified or repaired
@@ -123,7 +124,6 @@ type Replicator struct {
 	copying    versionCopies
 	hasJudged  atomic.Bool // see HasJudged
 	awaitsPins atomic.Bool // a pin is to be downloaded, so earlier versions wait
-	labeling   sync.Mutex  // held while a purpose is read, changed and saved
 
 	mu        sync.Mutex
 	problems  map[content.ID]report.Problem // guarded by mu: why the last download failed
@@ -180,6 +180,7 @@ func Open(ctx context.Context, c Config) *Replicator {
 
 	r.Reporter = newReporter(c, r.wake)
 	r.prover = newProver(c, r.Reporter.Accuse, r.wake)
+	r.Labels = newLabels(c)
 	return r
 }
 
@@ -280,7 +281,9 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 	if isStateNew {
 		r.forgetOutdatedDeletions()
 	}
-	r.recordPurposes(d.listWanted(state)) // do this before the download, because a replica without a recorded group is never deleted after it is unpinned
+
+	// This comes before the download, because a replica without a recorded group is never deleted after it is unpinned.
+	r.Labels.recordPurposes(r.View, d.listWanted(state))
 	r.cancelUnplannedDownloads(d, withoutAttrs)
 
 	for _, id := range r.Copies.Partials() {

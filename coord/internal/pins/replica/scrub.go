@@ -176,7 +176,7 @@ func (r *Replicator) scrubReplica(ctx context.Context, id content.ID, urgent boo
 // guessVersionCopies returns the members that may have an earlier version, beginning with the holders of its name.
 func (r *Replicator) guessVersionCopies(id content.ID) (members []pinset.Peer) {
 	state, plan := r.Raft.Plan()
-	for _, l := range r.findLabels(state, id) {
+	for _, l := range r.Labels.findLabels(state, id) {
 		current, _ := state.Resolve(l.Lookup)
 		place, _ := plan.Place(current.ID)
 		members = append(members, place.Holders...)

@@ -19,11 +19,11 @@ type unpinNote struct {
 }
 
 // collectUnpins returns the notes for a pinned content. It inherits those of the other versions, because these may go first.
-func (r *Replicator) collectUnpins(id content.ID, earlier []unpinNote) []unpinNote {
+func (lb *Labels) collectUnpins(view View, id content.ID, earlier []unpinNote) []unpinNote {
 	notes := slices.Clone(earlier)
-	for lookup := range r.View.State.NamesOf(id) {
-		notes = append(notes, r.findUnpinNotes(lookup)...)
-		for _, b := range r.View.State.History(lookup) {
+	for lookup := range view.State.NamesOf(id) {
+		notes = append(notes, lb.findUnpinNotes(lookup)...)
+		for _, b := range view.State.History(lookup) {
 			if b.ID.IsZero() {
 				notes = append(notes, unpinNote{lookup, b.By, b.Index})
 			}
@@ -33,16 +33,16 @@ func (r *Replicator) collectUnpins(id content.ID, earlier []unpinNote) []unpinNo
 }
 
 // ListUnpins returns the last unpin of each device that this member has noted for a name, as bindings without content.
-func (r *Replicator) ListUnpins(lookup string) (list []pinset.Binding) {
-	for _, n := range selectLastUnpins(r.findUnpinNotes(lookup)) {
+func (lb *Labels) ListUnpins(lookup string) (list []pinset.Binding) {
+	for _, n := range selectLastUnpins(lb.findUnpinNotes(lookup)) {
 		list = append(list, pinset.Binding{Name: lookup, By: n.By, Index: n.Index})
 	}
 	return list
 }
 
-func (r *Replicator) findUnpinNotes(lookup string) (notes []unpinNote) {
-	for _, id := range r.Copies.findLabeled(r.Group, lookup) {
-		p, _ := r.Copies.findPurpose(id, r.Group)
+func (lb *Labels) findUnpinNotes(lookup string) (notes []unpinNote) {
+	for _, id := range lb.copies.findLabeled(lb.group, lookup) {
+		p, _ := lb.copies.findPurpose(id, lb.group)
 		for _, n := range p.note.Unpins {
 			if n.Lookup == lookup {
 				notes = append(notes, n)

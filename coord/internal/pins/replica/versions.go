@@ -119,16 +119,18 @@ func sortLabels(labels []label) []label {
 
 // findLabels returns the labels of a replica. For one that an earlier version of the program has stored, it makes them from
 // the history of its name.
-func (r *Replicator) findLabels(state *pinset.State, id content.ID) (labels []label) {
-	p, found := r.Copies.findPurpose(id, r.Group)
+func (lb *Labels) findLabels(state *pinset.State, id content.ID) (labels []label) {
+	p, found := lb.copies.findPurpose(id, lb.group)
 	if !found || len(p.note.Labels) > 0 {
 		return p.note.Labels
 	}
+
 	_, name, _ := strings.Cut(p.Name, "/")
 	lookup, err := share.LookupForm(name)
 	if err != nil {
 		return nil // it was pinned without a name
 	}
+
 	for _, b := range state.History(lookup) {
 		if b.ID == id {
 			labels = append(labels, newLabel(lookup, b, nil))
@@ -154,7 +156,7 @@ func (r *Replicator) ListVersionsByHealth(state *pinset.State, lookup string) (i
 
 		version := report.Version{
 			Binding:   v.Binding,
-			Original:  r.findOriginal(state, v.Binding),
+			Original:  r.Labels.findOriginal(state, v.Binding),
 			IsRemoved: v.isDeleted || v.Index < removal.Index,
 			IsFirst:   v.isFirst && !r.IsSecondName(lookup),
 		}
@@ -168,8 +170,8 @@ func (r *Replicator) ListVersionsByHealth(state *pinset.State, lookup string) (i
 }
 
 // findOriginal returns the modes and times with which a replica got this binding.
-func (r *Replicator) findOriginal(state *pinset.State, b pinset.Binding) string {
-	for _, l := range r.findLabels(state, b.ID) {
+func (lb *Labels) findOriginal(state *pinset.State, b pinset.Binding) string {
+	for _, l := range lb.findLabels(state, b.ID) {
 		if l.Index == b.Index {
 			return l.Original
 		}
@@ -279,8 +281,8 @@ func (cs *Inventory) findVersionBefore(id content.ID) (before content.ID) {
 }
 
 // LastSource returns a source with the modes and times with which a replica was last pinned, or nil. So an undo can restore them.
-func (r *Replicator) LastSource(id content.ID) (source *pinset.Source) {
-	p, _ := r.Copies.findPurpose(id, r.Group)
+func (lb *Labels) LastSource(id content.ID) (source *pinset.Source) {
+	p, _ := lb.copies.findPurpose(id, lb.group)
 	for _, l := range slices.Backward(p.note.Labels) {
 		source = pinset.Source{Peer: l.By}.WithOriginal(share.Name(l.Name), report.Version{Original: l.Original}.ParseOriginal(), source)
 	}
