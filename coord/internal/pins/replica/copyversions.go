@@ -64,7 +64,7 @@ func (c *versionCopies) giveWay() bool {
 
 // ListDeclined returns the versions of a name that this member does not copy.
 func (r *Replicator) ListDeclined(lookup string) []content.ID {
-	ids := r.ListDeleted(lookup)
+	ids := r.Deletions.ListDeleted(lookup)
 	r.copying.mu.Lock()
 	defer r.copying.mu.Unlock()
 	for id, d := range r.copying.declined {

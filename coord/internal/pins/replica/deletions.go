@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/p2pshare/p2pshare/coord/internal/state/pinset"
+	"github.com/p2pshare/p2pshare/coord/internal/state/raftnode"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -29,16 +30,28 @@ func (d deletion) isUndone(history []pinset.Binding) bool {
 	return !d.ID.IsZero() && slices.ContainsFunc(history, func(b pinset.Binding) bool { return b.ID == d.ID && b.Index > d.Index })
 }
 
+// Deletions owns the file of the versions that a person has deleted. Its methods are safe for concurrent use.
+type Deletions struct {
+	raft *raftnode.Node
+	list storedList[deletion]
+}
+
+func openDeletions(c Config) *Deletions {
+	ds := &Deletions{raft: c.Raft}
+	ds.list.open(c, deletionsName)
+	return ds
+}
+
 // listDeletions returns the deletions of a name that still hold, newest first.
-func (r *Replicator) listDeletions(lookup string, history []pinset.Binding) []deletion {
-	return r.deletions.find(func(d deletion) bool { return d.Lookup == lookup && !d.isUndone(history) })
+func (ds *Deletions) listDeletions(lookup string, history []pinset.Binding) []deletion {
+	return ds.list.find(func(d deletion) bool { return d.Lookup == lookup && !d.isUndone(history) })
 }
 
 // ListDeleted returns the deleted versions of a name, except those that it has had again since.
-func (r *Replicator) ListDeleted(lookup string) (ids []content.ID) {
+func (ds *Deletions) ListDeleted(lookup string) (ids []content.ID) {
 	var history []pinset.Binding
-	r.Raft.FSM.View(func(s *pinset.State) { history = s.History(lookup) })
-	for _, d := range r.listDeletions(lookup, history) {
+	ds.raft.FSM.View(func(s *pinset.State) { history = s.History(lookup) })
+	for _, d := range ds.listDeletions(lookup, history) {
 		if !d.ID.IsZero() {
 			ids = append(ids, d.ID)
 		}
@@ -47,31 +60,31 @@ func (r *Replicator) ListDeleted(lookup string) (ids []content.ID) {
 }
 
 // IsFirstDeleted reports whether a person has deleted the first version of a name, since its history began.
-func (r *Replicator) IsFirstDeleted(lookup string, history []pinset.Binding) bool {
+func (ds *Deletions) IsFirstDeleted(lookup string, history []pinset.Binding) bool {
 	removal := findRemoval(history)
-	return slices.ContainsFunc(r.listDeletions(lookup, history), func(d deletion) bool { return d.WasFirst && d.Index >= removal.Index })
+	return slices.ContainsFunc(ds.listDeletions(lookup, history), func(d deletion) bool { return d.WasFirst && d.Index >= removal.Index })
 }
 
 // forgetOutdatedDeletions must run before the state forgets the bindings that have outdated them.
-func (r *Replicator) forgetOutdatedDeletions() {
-	r.deletions.remove(func(d deletion) bool {
-		history := r.View.State.History(d.Lookup)
+func (ds *Deletions) forgetOutdatedDeletions(state *pinset.State) {
+	ds.list.remove(func(d deletion) bool {
+		history := state.History(d.Lookup)
 		endsWithHistory := d.WasFirst || len(history) == 0
-		return d.isUndone(history) || (endsWithHistory && r.hasHistoryEndedSince(history, d.Index))
+		return d.isUndone(history) || (endsWithHistory && hasHistoryEndedSince(state, history, d.Index))
 	})
 }
 
 // hasHistoryEndedSince is false while a name is only unpinned, because it may be pinned again within the day.
-func (r *Replicator) hasHistoryEndedSince(history []pinset.Binding, index uint64) bool {
+func hasHistoryEndedSince(state *pinset.State, history []pinset.Binding, index uint64) bool {
 	if len(history) == 0 {
-		return r.View.State.Index() > index // otherwise the state is still being read from the log
+		return state.Index() > index // otherwise the state is still being read from the log
 	}
 	return !history[0].ID.IsZero() && findRemoval(history).Index > index
 }
 
 // markDeleted sets the field isDeleted for the versions of a name, which are sorted newest first.
-func (r *Replicator) markDeleted(lookup string, history []pinset.Binding, versions []storedVersion) {
-	for _, d := range r.listDeletions(lookup, history) {
+func (ds *Deletions) markDeleted(lookup string, history []pinset.Binding, versions []storedVersion) {
+	for _, d := range ds.listDeletions(lookup, history) {
 		if slices.ContainsFunc(versions, func(v storedVersion) bool { return v.ID == d.ID && v.Index > d.Index }) {
 			continue // it was pinned again
 		}
@@ -82,6 +95,29 @@ func (r *Replicator) markDeleted(lookup string, history []pinset.Binding, versio
 }
 
 // isDeletedAtOnce is false for a deleted version that stays for its last day.
-func (r *Replicator) isDeletedAtOnce(lookup string, history []pinset.Binding, v storedVersion) bool {
-	return v.isDeleted && slices.ContainsFunc(r.listDeletions(lookup, history), func(d deletion) bool { return d.ID == v.ID && !d.IsDelayed })
+func (ds *Deletions) isDeletedAtOnce(lookup string, history []pinset.Binding, v storedVersion) bool {
+	return v.isDeleted && slices.ContainsFunc(ds.listDeletions(lookup, history), func(d deletion) bool { return d.ID == v.ID && !d.IsDelayed })
+}
+
+func (ds *Deletions) recordDeletion(d deletion) {
+	isSame := func(old deletion) bool { return old.ID == d.ID && old.Lookup == d.Lookup }
+	for _, old := range ds.list.find(isSame) {
+		d.WasFirst = d.WasFirst || old.WasFirst
+		d.IsDelayed = d.IsDelayed && old.IsDelayed
+	}
+
+	newer := 0
+	isSurplus := func(old deletion) bool {
+		if old.Lookup != d.Lookup {
+			return false
+		}
+		newer++
+		return newer >= deletionsMax && !old.WasFirst
+	}
+	ds.list.add(d, isSame, isSurplus)
+}
+
+// forgetDeletedFirst lets a name have a first version again.
+func (ds *Deletions) forgetDeletedFirst(lookup string) {
+	ds.list.remove(func(d deletion) bool { return d.Lookup == lookup && d.WasFirst })
 }

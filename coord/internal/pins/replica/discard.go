@@ -128,30 +128,12 @@ func (r *Replicator) applyDiscards(lookup string, history []pinset.Binding, vers
 				unpinned[v.ID] = true
 			}
 			if endsName && d.ByAdmin { // the next pin begins a new history
-				r.deletions.remove(func(old deletion) bool { return old.Lookup == lookup && old.WasFirst })
+				r.Deletions.forgetDeletedFirst(lookup)
 			}
 			if !endsName || len(history) > 2 { // otherwise the name has had no other version, which a member could copy back
-				r.recordDeletion(deletion{v.ID, lookup, r.View.State.Index(), d.IsDelayed, v.isFirst && !endsName})
+				r.Deletions.recordDeletion(deletion{v.ID, lookup, r.View.State.Index(), d.IsDelayed, v.isFirst && !endsName})
 			}
 		}
 	}
 	return unpinned
-}
-
-func (r *Replicator) recordDeletion(d deletion) {
-	isSame := func(old deletion) bool { return old.ID == d.ID && old.Lookup == d.Lookup }
-	for _, old := range r.deletions.find(isSame) {
-		d.WasFirst = d.WasFirst || old.WasFirst
-		d.IsDelayed = d.IsDelayed && old.IsDelayed
-	}
-
-	newer := 0
-	isSurplus := func(old deletion) bool {
-		if old.Lookup != d.Lookup {
-			return false
-		}
-		newer++
-		return newer >= deletionsMax && !old.WasFirst
-	}
-	r.deletions.add(d, isSame, isSurplus)
 }

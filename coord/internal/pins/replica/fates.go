@@ -55,8 +55,8 @@ func (r *Replicator) listStored(state *pinset.State, lookup string, known []cont
 	}
 
 	sortVersions(versions)
-	r.markFirst(lookup, history, versions)
-	r.markDeleted(lookup, history, versions)
+	r.Deletions.markFirst(lookup, history, versions)
+	r.Deletions.markDeleted(lookup, history, versions)
 	return versions
 }
 
@@ -89,7 +89,7 @@ func (r *Replicator) judgeUnpinned(all shelf, now time.Time) map[content.ID]repl
 	for lookup, versions := range all {
 		history := r.View.State.History(lookup)
 		discarded := r.applyDiscards(lookup, history, versions)
-		r.markDeleted(lookup, history, versions)
+		r.Deletions.markDeleted(lookup, history, versions)
 		versions = slices.DeleteFunc(slices.Clone(versions), func(v storedVersion) bool { return r.View.isPinned(v.ID) })
 		if len(versions) == 0 {
 			continue
@@ -107,7 +107,7 @@ func (r *Replicator) judgeUnpinned(all shelf, now time.Time) map[content.ID]repl
 			one.fate = f
 			one.lookup = lookup
 			one.isFirst = v.isFirst && !v.isDeleted
-			one.isDiscarded = discarded[v.ID] || r.isDeletedAtOnce(lookup, history, v)
+			one.isDiscarded = discarded[v.ID] || r.Deletions.isDeletedAtOnce(lookup, history, v)
 			switch {
 			case one.removal == 0:
 				one.move = r.judgeMove(lookup, name.current, v.ID, now)

@@ -29,9 +29,9 @@ func HasOnlyHad(history []pinset.Binding, id content.ID) bool {
 }
 
 // markFirst completes the field isFirst for the versions of a name, which are sorted newest first.
-func (r *Replicator) markFirst(lookup string, history []pinset.Binding, versions []storedVersion) {
+func (ds *Deletions) markFirst(lookup string, history []pinset.Binding, versions []storedVersion) {
 	removal := findRemoval(history)
-	isFirstDeleted := r.IsFirstDeleted(lookup, history)
+	isFirstDeleted := ds.IsFirstDeleted(lookup, history)
 
 	var oldest content.ID
 	first := map[content.ID]bool{}
@@ -50,8 +50,8 @@ func (r *Replicator) markFirst(lookup string, history []pinset.Binding, versions
 
 // learnOfDeletedFirst lets a new holder of a name know that the first version was deleted, before it copies the others. It
 // believes that only if all members with earlier versions agree.
-func (r *Replicator) learnOfDeletedFirst(s *survey) {
-	if len(s.listEarlierAt(r.Self)) > 0 || r.IsFirstDeleted(s.lookup, s.history) {
+func (ds *Deletions) learnOfDeletedFirst(s *survey, self pinset.Peer) {
+	if len(s.listEarlierAt(self)) > 0 || ds.IsFirstDeleted(s.lookup, s.history) {
 		return
 	}
 
@@ -63,6 +63,6 @@ func (r *Replicator) learnOfDeletedFirst(s *survey) {
 		isDeleted = isDeleted || (a.FirstDeleted && s.state.MayStore(member))
 	}
 	if isDeleted {
-		r.deletions.add(deletion{Lookup: s.lookup, Index: s.state.Index(), WasFirst: true})
+		ds.list.add(deletion{Lookup: s.lookup, Index: s.state.Index(), WasFirst: true})
 	}
 }

@@ -93,9 +93,10 @@ type Replicator struct {
 	// View is that of the last step. Only the goroutine that runs runReconcileLoop uses it.
 	View View
 
-	Reporter *Reporter
-	prover   *prover
-	Labels   *Labels
+	Reporter  *Reporter
+	prover    *prover
+	Labels    *Labels
+	Deletions *Deletions
 
 	wake    signal        // a step is needed
 	urgent  chan struct{} // capacity 1; signals that a replica needs to be verified or repaired
@@ -115,7 +116,6 @@ type Replicator struct {
 	spare []spareReplica // as of the last check for replicas to delete, sorted by sortSpare
 
 	attrs     knownAttrs
-	deletions storedList[deletion]
 	loans     storedList[loan]
 	displaced storedList[displacement]
 
@@ -173,7 +173,6 @@ func Open(ctx context.Context, c Config) *Replicator {
 
 		discardsApplied: make(chan struct{}),
 	}
-	r.deletions.open(c, deletionsName)
 	r.loans.open(c, loansName)
 	r.displaced.open(c, displacedName)
 	r.countLoans()
@@ -181,6 +180,7 @@ func Open(ctx context.Context, c Config) *Replicator {
 	r.Reporter = newReporter(c, r.wake)
 	r.prover = newProver(c, r.Reporter.Accuse, r.wake)
 	r.Labels = newLabels(c)
+	r.Deletions = openDeletions(c)
 	return r
 }
 
@@ -279,7 +279,7 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 	r.queue = r.retries.listDueDownloads(incomplete, now)
 	r.forgetPinnedEndings()
 	if isStateNew {
-		r.forgetOutdatedDeletions()
+		r.Deletions.forgetOutdatedDeletions(state)
 	}
 
 	// This comes before the download, because a replica without a recorded group is never deleted after it is unpinned.

@@ -178,8 +178,8 @@ func (r *Replicator) reviewNames(ctx context.Context, plan *pinset.Plan, lookups
 }
 
 func (r *Replicator) actOnSurvey(ctx context.Context, s *survey, x *review) (isDone bool) {
-	r.learnOfDeletedFirst(s)
-	wanted := s.listWanted(r.IsFirstDeleted(s.lookup, s.history), r.Regret, time.Now())
+	r.Deletions.learnOfDeletedFirst(s, r.Self)
+	wanted := s.listWanted(r.Deletions.IsFirstDeleted(s.lookup, s.history), r.Regret, time.Now())
 	if !x.hasOffered {
 		x.hasOffered = r.offerVersions(ctx, s, wanted)
 	}

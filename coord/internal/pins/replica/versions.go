@@ -149,7 +149,7 @@ func (r *Replicator) ListVersionsByHealth(state *pinset.State, lookup string) (i
 	stored := r.listStored(state, lookup, nil)
 
 	for _, v := range stored {
-		isGone := r.isDeletedAtOnce(lookup, history, v) && !r.awaitsSuccessor(v.ID)
+		isGone := r.Deletions.isDeletedAtOnce(lookup, history, v) && !r.awaitsSuccessor(v.ID)
 		if isGone {
 			continue // another name may still keep the replica
 		}

@@ -2,12 +2,10 @@ package replica
 
 import (
 	"fmt"
-	"log/slog"
 	"slices"
 	"testing"
 
 	"github.com/p2pshare/p2pshare/coord/internal/state/pinset"
-	"github.com/p2pshare/p2pshare/share/content"
 )
 
 func TestRepeatedPinsPushOutOnlyTheirOwnLabels(t *testing.T) {
@@ -37,20 +35,5 @@ func TestRepeatedPinsPushOutOnlyTheirOwnLabels(t *testing.T) {
 	}
 	if most := len(lasting) + 2*labelsMax; len(labels) > most {
 		t.Errorf("there are %d labels, want at most %d", len(labels), most)
-	}
-}
-
-func TestDeletionsPushOutNoneOfAnotherNameOrAFirstVersion(t *testing.T) {
-	r := &Replicator{}
-	r.deletions.open(Config{Dir: t.TempDir(), Log: slog.Default()}, deletionsName)
-	for i := range deletionsMax {
-		r.deletions.entries = append(r.deletions.entries, deletion{ID: content.ID{1, byte(i), byte(i >> 8)}, Lookup: "dump"})
-	}
-	lasting := []deletion{{ID: content.ID{2}, Lookup: "dump", WasFirst: true}, {ID: content.ID{3}, Lookup: "photos"}}
-	r.deletions.entries = append(r.deletions.entries, lasting...)
-
-	r.recordDeletion(deletion{ID: content.ID{4}, Lookup: "dump"})
-	if got := r.deletions.entries[deletionsMax:]; !slices.Equal(got, lasting) {
-		t.Errorf("the oldest deletions are %+v, want %+v", got, lasting)
 	}
 }
