@@ -134,12 +134,12 @@ func (g server) discardReplicas(ctx context.Context, n *raftnode.Node, origin re
 		err = n.AwaitIndex(ctx, r.After)
 	}
 	if c := g.replicator.Load(); err == nil && c != nil {
-		c.Discard(r.IDs, replica.Discard{Lookup: r.Lookup, Removal: r.After, ByAdmin: isAdmin})
-		c.Discard(r.Later, replica.Discard{Lookup: r.Lookup, ByAdmin: isAdmin, IsDelayed: true})
+		c.Discards.Discard(r.IDs, replica.Discard{Lookup: r.Lookup, Removal: r.After, ByAdmin: isAdmin})
+		c.Discards.Discard(r.Later, replica.Discard{Lookup: r.Lookup, ByAdmin: isAdmin, IsDelayed: true})
 
 		ctx, cancel := context.WithTimeout(ctx, wire.PollWait/2) // a slow disk must not make the member seem offline
 		defer cancel()
-		c.AwaitDiscards(ctx, slices.Concat(r.IDs, r.Later))
+		c.Discards.AwaitDiscards(ctx, slices.Concat(r.IDs, r.Later))
 	}
 	return a, err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/state/pinset"
@@ -28,27 +29,47 @@ type Discard struct {
 	at time.Time
 }
 
+// Discards owns the requests to delete replicas, from their arrival until a step has carried them out. Its methods are safe for
+// concurrent use.
+type Discards struct {
+	copies   *Inventory
+	wakeLoop signal
+
+	mu       sync.Mutex
+	requests map[content.ID][]Discard // guarded by mu
+	applied  chan struct{}            // guarded by mu: closed and replaced after each check for replicas to delete
+}
+
+func newDiscards(copies *Inventory, wakeLoop signal) *Discards {
+	return &Discards{
+		copies:   copies,
+		wakeLoop: wakeLoop,
+		requests: map[content.ID][]Discard{},
+		applied:  make(chan struct{}),
+	}
+}
+
 // Discard lets replicas be deleted, although the calendar or the usual delay of RegretFor keeps them.
-func (r *Replicator) Discard(ids []content.ID, d Discard) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+func (dc *Discards) Discard(ids []content.ID, d Discard) {
+	dc.mu.Lock()
+	defer dc.mu.Unlock()
 
 	d.at = time.Now()
 	for _, id := range ids {
-		if r.Copies.Has(id) && len(r.discards[id]) < pinset.NamesPerPinMax {
-			r.discards[id] = append(r.discards[id], d)
+		if dc.copies.Has(id) && len(dc.requests[id]) < pinset.NamesPerPinMax {
+			dc.requests[id] = append(dc.requests[id], d)
 		}
 	}
-	r.Wake()
+	dc.wakeLoop.send()
 }
 
 // AwaitDiscards returns when the requests for these replicas are carried out, so that they survive a restart, or when ctx ends.
-func (r *Replicator) AwaitDiscards(ctx context.Context, ids []content.ID) {
+func (dc *Discards) AwaitDiscards(ctx context.Context, ids []content.ID) {
 	for {
-		r.mu.Lock()
-		isOpen := slices.ContainsFunc(ids, func(id content.ID) bool { return len(r.discards[id]) > 0 })
-		applied := r.discardsApplied
-		r.mu.Unlock()
+		dc.mu.Lock()
+		isOpen := slices.ContainsFunc(ids, func(id content.ID) bool { return len(dc.requests[id]) > 0 })
+		applied := dc.applied
+		dc.mu.Unlock()
 
 		if !isOpen || chans.Await(ctx, applied) != nil {
 			return
@@ -56,37 +77,37 @@ func (r *Replicator) AwaitDiscards(ctx context.Context, ids []content.ID) {
 	}
 }
 
-func (r *Replicator) listDiscards(id content.ID) []Discard {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return slices.Clone(r.discards[id])
+func (dc *Discards) listDiscards(id content.ID) []Discard {
+	dc.mu.Lock()
+	defer dc.mu.Unlock()
+	return slices.Clone(dc.requests[id])
 }
 
-func (r *Replicator) listDiscarded() []content.ID {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return slices.Collect(maps.Keys(r.discards))
+func (dc *Discards) listDiscarded() []content.ID {
+	dc.mu.Lock()
+	defer dc.mu.Unlock()
+	return slices.Collect(maps.Keys(dc.requests))
 }
 
-func (r *Replicator) hasDiscardRequests() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return len(r.discards) > 0
+func (dc *Discards) hasDiscardRequests() bool {
+	dc.mu.Lock()
+	defer dc.mu.Unlock()
+	return len(dc.requests) > 0
 }
 
 // forgetDiscards drops the requests that are older than the state, which was read at the time read.
-func (r *Replicator) forgetDiscards(read time.Time) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for id, list := range r.discards {
-		r.discards[id] = slices.DeleteFunc(list, func(d Discard) bool { return d.at.Before(read) })
-		if len(r.discards[id]) == 0 {
-			delete(r.discards, id)
+func (dc *Discards) forgetDiscards(read time.Time) {
+	dc.mu.Lock()
+	defer dc.mu.Unlock()
+	for id, list := range dc.requests {
+		dc.requests[id] = slices.DeleteFunc(list, func(d Discard) bool { return d.at.Before(read) })
+		if len(dc.requests[id]) == 0 {
+			delete(dc.requests, id)
 		}
 	}
 
-	close(r.discardsApplied)
-	r.discardsApplied = make(chan struct{})
+	close(dc.applied)
+	dc.applied = make(chan struct{})
 }
 
 // covers reports whether the request means a version of a name, and may delete it. v is the last binding of its content.
@@ -118,7 +139,7 @@ func (r *Replicator) applyDiscards(lookup string, history []pinset.Binding, vers
 		}
 		isSeen[v.ID] = true
 
-		for _, d := range r.listDiscards(v.ID) {
+		for _, d := range r.Discards.listDiscards(v.ID) {
 			if !d.covers(lookup, history, v) {
 				continue
 			}

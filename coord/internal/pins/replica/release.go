@@ -55,7 +55,7 @@ func (r *Replicator) deleteUnneededReplicas(ctx context.Context, ids []content.I
 		return
 	}
 	defer r.hasJudged.Store(true)
-	hasNothingToJudge := len(ids) == 0 && !r.hasDiscardRequests() && len(r.listLoans()) == 0
+	hasNothingToJudge := len(ids) == 0 && !r.Discards.hasDiscardRequests() && len(r.listLoans()) == 0
 	if hasNothingToJudge || r.Copies.IsUnmounted() {
 		r.Copies.setExpendable(r.Group, nil)
 		r.spare = nil
@@ -64,13 +64,13 @@ func (r *Replicator) deleteUnneededReplicas(ctx context.Context, ids []content.I
 	}
 
 	isCountChanged := len(ids) != len(r.unpinned)+r.pinnedVersions
-	hasNews := isCountChanged || len(r.queue) > 0 || r.hasDiscardRequests() || r.Copies.isRoomRequested(now) || r.isAnyLoanDue()
+	hasNews := isCountChanged || len(r.queue) > 0 || r.Discards.hasDiscardRequests() || r.Copies.isRoomRequested(now) || r.isAnyLoanDue()
 	if !hasNews && now.Sub(r.released) < releaseAgain {
 		return // all of them stay for a while, so do not check the disk in each step
 	}
 	r.released = now
 
-	all := r.fillShelf(slices.Concat(ids, r.listDiscarded()))
+	all := r.fillShelf(slices.Concat(ids, r.Discards.listDiscarded()))
 	fates := r.judgeUnpinned(all, now)
 	pinnedFates := r.judgePinnedVersions(all, ids, now)
 	maps.Copy(fates, pinnedFates)
@@ -99,7 +99,7 @@ func (r *Replicator) deleteUnneededReplicas(ctx context.Context, ids []content.I
 		}
 	}
 	r.setAwaitingSuccessor(awaiting)
-	r.forgetDiscards(now)
+	r.Discards.forgetDiscards(now)
 
 	r.Member.SettleQuota() // entrusted versions do not count against the capacity
 	sortSpare(r.spare)
@@ -129,7 +129,7 @@ func (r *Replicator) judgeReplica(id content.ID, f replicaFate, now time.Time) v
 	}
 	r.Copies.setEntrusted(id, f.move == entrusted)
 
-	isDiscarded := f.isDiscarded || (f.lookup == "" && len(r.listDiscards(id)) > 0)
+	isDiscarded := f.isDiscarded || (f.lookup == "" && len(r.Discards.listDiscards(id)) > 0)
 	hasExpired := f.fate == ended && now.Sub(end.at) >= r.Regret
 	switch {
 	case f.fate == lastComplete:

@@ -34,6 +34,7 @@ func TestTimeOfUnpinIsKnownAfterStart(t *testing.T) {
 	r := &Replicator{Config: Config{Regret: RegretFor, Copies: copies, IsSecondName: func(string) bool { return false }}, View: View{State: state}}
 	r.Labels = &Labels{copies: copies}
 	r.Deletions = &Deletions{}
+	r.Discards = newDiscards(copies, newSignal())
 	logged := r.judgeUnpinned(r.fillShelf([]content.ID{film}), noon)[film].endedAt
 	for _, x := range []struct{ after, want time.Duration }{
 		{3 * time.Hour, 3 * time.Hour}, {240 * time.Hour, RegretFor - regretLeast}, {-time.Hour, 0},

@@ -97,6 +97,7 @@ type Replicator struct {
 	prover    *prover
 	Labels    *Labels
 	Deletions *Deletions
+	Discards  *Discards
 
 	wake    signal        // a step is needed
 	urgent  chan struct{} // capacity 1; signals that a replica needs to be verified or repaired
@@ -129,12 +130,9 @@ type Replicator struct {
 	problems  map[content.ID]report.Problem // guarded by mu: why the last download failed
 	repairs   []content.ID                  // guarded by mu: replicas to verify after those in the field suspected, but before all others
 	suspected []content.ID                  // guarded by mu: replicas to verify first
-	discards  map[content.ID][]Discard      // guarded by mu
 	awaiting  map[content.ID]bool           // guarded by mu: see awaitsSuccessor
 	declined  map[content.ID]declinedPin    // guarded by mu
 	refusals  map[content.ID]refusal        // guarded by mu: for the downloads with ProblemRoom
-
-	discardsApplied chan struct{} // guarded by mu: closed and replaced after each check for replicas to delete
 
 }
 
@@ -164,14 +162,11 @@ func Open(ctx context.Context, c Config) *Replicator {
 		problems: map[content.ID]report.Problem{},
 		attrs:    knownAttrs{stored: map[content.ID][]content.ID{}},
 		unpinned: map[content.ID]ending{},
-		discards: map[content.ID][]Discard{},
 		declined: map[content.ID]declinedPin{},
 		standIns: standIns{chosen: map[content.ID]bool{}},
 		refusals: map[content.ID]refusal{},
 		reviews:  reviews{wake: make(chan struct{}, 1), offered: map[string]bool{}},
 		copying:  versionCopies{attrsTries: map[content.ID]int{}, declined: map[content.ID]declinedVersion{}},
-
-		discardsApplied: make(chan struct{}),
 	}
 	r.loans.open(c, loansName)
 	r.displaced.open(c, displacedName)
@@ -181,6 +176,7 @@ func Open(ctx context.Context, c Config) *Replicator {
 	r.prover = newProver(c, r.Reporter.Accuse, r.wake)
 	r.Labels = newLabels(c)
 	r.Deletions = openDeletions(c)
+	r.Discards = newDiscards(c.Copies, r.wake)
 	return r
 }
 
