@@ -332,7 +332,7 @@ func (g server) answerStatus(n *raftnode.Node, origin requestOrigin) (wire.Answe
 		PromotesFirst:  true,
 	}
 	if r := g.replicator.Load(); r != nil {
-		st.DiskBroken = !st.DiskAway && r.HasProblem(report.ProblemDisk)
+		st.DiskBroken = !st.DiskAway && r.Problems.HasProblem(report.ProblemDisk)
 		state := n.FSM.Clone()
 		st.Displaced = r.ListDisplacingNames(state)
 		st.Damaged = r.Labels.ListDamagedNames(state)

@@ -90,7 +90,7 @@ func (q replicaQuery) describeHolding(id content.ID) Holding {
 	x.StandsIn = q.replicator.StandsIn(q.plan, id)
 	x.CanStandIn = q.hasLeader && q.replicator.CanStandIn(q.plan, id)
 	if x.Verified == 0 {
-		x.Problem = q.replicator.Problem(id)
+		x.Problem = q.replicator.Problems.Problem(id)
 		if q.usage.NotMounted != nil {
 			x.Problem = report.ProblemDisk
 		}

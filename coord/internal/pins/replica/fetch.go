@@ -3,8 +3,6 @@ package replica
 import (
 	"context"
 	"errors"
-	"io/fs"
-	"os"
 	"slices"
 	"time"
 
@@ -121,11 +119,6 @@ func (r *Replicator) holdContent(ctx context.Context, id content.ID, o share.Hol
 	return err
 }
 
-// isAnyUntried reports whether one of the missing replicas is being downloaded, or is about to be, and has not failed before.
-func (r *Replicator) isAnyUntried(missing []content.ID) bool {
-	return slices.ContainsFunc(missing, func(id content.ID) bool { return r.Problem(id) == "" })
-}
-
 type fetchResult struct {
 	id        content.ID
 	overdraft int64
@@ -161,35 +154,19 @@ func (r *Replicator) recordFetchResult(f fetchResult) {
 	if problem == report.ProblemRoom {
 		problem = r.answerLackOfRoom(f)
 	}
-	r.setProblem(f.id, problem)
-}
-
-// A refusal says why a download has no room.
-type refusal struct {
-	isDiskFull bool // as opposed to the quota
-	taker      report.RoomTaker
-	state      storeState // at the time of the refusal
-}
-
-// storeState has all that can end a refusal. To measure the versions again for each retry would take seconds in a large store.
-type storeState struct {
-	used, quota, lent int64
-	index             uint64
-	spare, firsts     int // numbers of spare replicas, and of those among them that no pin displaces
+	r.Problems.setProblem(f.id, problem)
 }
 
 // answerLackOfRoom returns the problem that remains of a download that did not fit.
 func (r *Replicator) answerLackOfRoom(f fetchResult) report.Problem {
-	if r.Problem(f.id) == "" && r.copying.giveWay() {
+	if r.Problems.Problem(f.id) == "" && r.copying.giveWay() {
 		return ""
 	}
 
 	usage := r.Copies.Store.Usage()
 	now := refusal{isDiskFull: !errors.Is(f.err, share.ErrOverQuota)}
 	now.state = storeState{usage.Used, usage.Quota, r.Copies.countLent(), r.View.State.Index(), len(r.spare), r.countSpareFirsts()}
-	r.mu.Lock()
-	last := r.refusals[f.id]
-	r.mu.Unlock()
+	last := r.Problems.findRefusal(f.id)
 	if last.state == now.state && last.isDiskFull == now.isDiskFull {
 		return report.ProblemRoom
 	}
@@ -209,9 +186,7 @@ func (r *Replicator) answerLackOfRoom(f fetchResult) report.Problem {
 		now.taker = r.findRoomTaker(missing)
 	}
 
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.refusals[f.id] = now
+	r.Problems.setRefusal(f.id, now)
 	return report.ProblemRoom
 }
 
@@ -219,81 +194,15 @@ func (r *Replicator) answerLackOfRoom(f fetchResult) report.Problem {
 // be told that there is none.
 func (r *Replicator) retryWithMoreRoom() {
 	isDownloading := len(r.active) > 0 // the store then does not count all parts as used
-	if isDownloading || !r.HasProblem(report.ProblemRoom) {
+	if isDownloading || !r.Problems.HasProblem(report.ProblemRoom) {
 		return
 	}
 	usage := r.Copies.Store.Usage()
 
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for id, last := range r.refusals {
-		if usage.Quota-usage.Used > last.state.quota-last.state.used {
-			delete(r.refusals, id)
-			delete(r.problems, id)
-			delete(r.retries.tries, id)
-			r.Wake()
-		}
+	for _, id := range r.Problems.forgetRefusals(usage.Quota - usage.Used) {
+		delete(r.retries.tries, id)
+		r.Wake()
 	}
-}
-
-// AddDiskState sets the fields of x that say why there is no room for a pin. free is in bytes. A new version of a
-// directory needs only what it adds, and that is unknown until its download is tried.
-func (r *Replicator) AddDiskState(x *report.Holding, state *pinset.State, pin pinset.Pin, free int64) {
-	if pin.Kind == pinset.KindDir && !r.findPreviousVersion(state, pin.ID).IsZero() {
-		pin.Size = 0
-	}
-	MarkIfDiskFull(x, pin.Size, free)
-
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if x.Problem == report.ProblemRoom {
-		x.DiskFull = x.DiskFull || r.refusals[pin.ID].isDiskFull
-		x.RoomTakenBy = r.refusals[pin.ID].taker
-	}
-}
-
-func classifyFetchError(err error) report.Problem {
-	var file *fs.PathError
-	var link *os.LinkError
-	switch {
-	case err == nil:
-		return ""
-	case errors.Is(err, share.ErrNoSpace), errors.Is(err, share.ErrOverQuota):
-		return report.ProblemRoom
-	case errors.Is(err, share.ErrNotMounted), errors.As(err, &file), errors.As(err, &link):
-		return report.ProblemDisk
-	case errors.Is(err, share.ErrNotFound), errors.Is(err, share.ErrUnreachable), errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		return report.ProblemSource
-	}
-	return report.ProblemFailed
-}
-
-func (r *Replicator) setProblem(id content.ID, p report.Problem) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if p == "" {
-		delete(r.problems, id)
-	} else {
-		r.problems[id] = p
-	}
-}
-
-func (r *Replicator) Problem(id content.ID) report.Problem {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.problems[id]
-}
-
-// HasProblem reports whether any replica is missing for this reason.
-func (r *Replicator) HasProblem(p report.Problem) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, x := range r.problems {
-		if x == p {
-			return true
-		}
-	}
-	return false
 }
 
 const sourcesMax = 16

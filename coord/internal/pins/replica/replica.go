@@ -98,6 +98,7 @@ type Replicator struct {
 	Labels    *Labels
 	Deletions *Deletions
 	Discards  *Discards
+	Problems  *Problems
 
 	wake    signal        // a step is needed
 	urgent  chan struct{} // capacity 1; signals that a replica needs to be verified or repaired
@@ -127,12 +128,10 @@ type Replicator struct {
 	awaitsPins atomic.Bool // a pin is to be downloaded, so earlier versions wait
 
 	mu        sync.Mutex
-	problems  map[content.ID]report.Problem // guarded by mu: why the last download failed
-	repairs   []content.ID                  // guarded by mu: replicas to verify after those in the field suspected, but before all others
-	suspected []content.ID                  // guarded by mu: replicas to verify first
-	awaiting  map[content.ID]bool           // guarded by mu: see awaitsSuccessor
-	declined  map[content.ID]declinedPin    // guarded by mu
-	refusals  map[content.ID]refusal        // guarded by mu: for the downloads with ProblemRoom
+	repairs   []content.ID               // guarded by mu: replicas to verify after those in the field suspected, but before all others
+	suspected []content.ID               // guarded by mu: replicas to verify first
+	awaiting  map[content.ID]bool        // guarded by mu: see awaitsSuccessor
+	declined  map[content.ID]declinedPin // guarded by mu
 
 }
 
@@ -159,12 +158,10 @@ func Open(ctx context.Context, c Config) *Replicator {
 		results:  make(chan fetchResult, FetchesMax),
 		retries:  retries{tries: map[content.ID]retryState{}},
 		active:   map[content.ID]context.CancelFunc{},
-		problems: map[content.ID]report.Problem{},
 		attrs:    knownAttrs{stored: map[content.ID][]content.ID{}},
 		unpinned: map[content.ID]ending{},
 		declined: map[content.ID]declinedPin{},
 		standIns: standIns{chosen: map[content.ID]bool{}},
-		refusals: map[content.ID]refusal{},
 		reviews:  reviews{wake: make(chan struct{}, 1), offered: map[string]bool{}},
 		copying:  versionCopies{attrsTries: map[content.ID]int{}, declined: map[content.ID]declinedVersion{}},
 	}
@@ -177,6 +174,7 @@ func Open(ctx context.Context, c Config) *Replicator {
 	r.Labels = newLabels(c)
 	r.Deletions = openDeletions(c)
 	r.Discards = newDiscards(c.Copies, r.wake)
+	r.Problems = newProblems()
 	return r
 }
 
@@ -295,7 +293,7 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 	r.Reporter.reportChangesToLeader(ctx, r.Raft.Leader(), d, now)
 	r.setRepairQueue(append(d.repair, r.listDamagedVersions(have)...))
 
-	r.awaitsPins.Store(r.isAnyUntried(d.missing))
+	r.awaitsPins.Store(r.Problems.isAnyUntried(d.missing))
 	if !r.awaitsPins.Load() {
 		chans.TrySend(r.reviews.wake, struct{}{})
 	}
@@ -315,8 +313,16 @@ func (r *Replicator) cancelUnplannedDownloads(d storeDiff, withoutAttrs []conten
 	}
 	maps.DeleteFunc(r.retries.tries, func(id content.ID, _ retryState) bool { return isUnwanted(id) })
 
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	maps.DeleteFunc(r.problems, func(id content.ID, _ report.Problem) bool { return !d.planned[id] })
-	maps.DeleteFunc(r.refusals, func(id content.ID, _ refusal) bool { return r.problems[id] != report.ProblemRoom })
+	r.Problems.forgetUnplanned(d.planned)
+}
+
+// AddDiskState sets the fields of x that say why there is no room for a pin. free is in bytes. A new version of a
+// directory needs only what it adds, and that is unknown until its download is tried.
+func (r *Replicator) AddDiskState(x *report.Holding, state *pinset.State, pin pinset.Pin, free int64) {
+	if pin.Kind == pinset.KindDir && !r.findPreviousVersion(state, pin.ID).IsZero() {
+		pin.Size = 0
+	}
+	MarkIfDiskFull(x, pin.Size, free)
+
+	r.Problems.addRefusalTo(x, pin.ID)
 }

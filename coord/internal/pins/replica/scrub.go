@@ -168,7 +168,7 @@ func (r *Replicator) scrubReplica(ctx context.Context, id content.ID, urgent boo
 	if x, _ := r.Copies.Replica(id); x.Damaged {
 		problem = classifyFetchError(err)
 	}
-	r.setProblem(id, problem)
+	r.Problems.setProblem(id, problem)
 	r.Wake()
 	return err
 }

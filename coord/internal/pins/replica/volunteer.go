@@ -58,7 +58,7 @@ func (r *Replicator) addVolunteered(d *storeDiff, plan *pinset.Plan) {
 		}
 	}
 
-	isBusy := r.isAnyUntried(d.missing)
+	isBusy := r.Problems.isAnyUntried(d.missing)
 	r.volunteered = map[content.ID]bool{}
 	for _, id := range ids {
 		if !isBusy && !r.volunteered[id] && !r.Copies.Has(id) {
