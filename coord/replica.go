@@ -99,7 +99,7 @@ func (g leadMember) Prove(ctx context.Context, state *pinset.State, p pinset.Pee
 
 func (g leadMember) RequestScrub(id content.ID) {
 	if r := g.replicator.Load(); r != nil {
-		r.AddMend(id)
+		r.Scrubber.AddMend(id)
 	}
 }
 

@@ -153,7 +153,7 @@ func (r *Replicator) copyVersion(ctx context.Context, s *survey, v report.Versio
 	}
 	defer r.Copies.endFetch(v.ID)
 	defer r.Copies.Refresh(v.ID)
-	sources := r.listDownloadSources(s.state, nil, pinset.Pin{Copies: s.listCopies(v.ID)})
+	sources := listDownloadSources(r.Self, s.state, nil, pinset.Pin{Copies: s.listCopies(v.ID)})
 	o := share.HoldOptions{Kind: share.Kind(v.Kind.String()), Size: v.Size, Sources: sources, Previous: newer, InBackground: true}
 	if err := r.downloadVersion(ctx, v, o, progress); err != nil {
 		return err

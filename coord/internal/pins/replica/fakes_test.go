@@ -2,9 +2,12 @@ package replica
 
 import (
 	"context"
+	"log/slog"
+	"testing"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
@@ -22,4 +25,61 @@ func (*fakeMember) SettleQuota()                    {}
 func (m *fakeMember) Report(_ context.Context, _ peer.ID, r wire.Report) error {
 	m.reports = append(m.reports, r)
 	return nil
+}
+
+// memoryStore is a Store that has only the sizes of its replicas.
+type memoryStore struct {
+	Store
+	quota int64
+	held  map[content.ID]share.Held
+}
+
+func (s *memoryStore) SetHoldRate(int64) {}
+
+func (s *memoryStore) Hold(_ context.Context, id content.ID, o share.HoldOptions) (share.Held, error) {
+	if s.Usage().Used+o.Size > s.quota+o.Overdraft {
+		return share.Held{}, share.ErrOverQuota
+	}
+	s.held[id] = share.Held{ID: id, Size: o.Size, Bytes: o.Size}
+	return s.held[id], nil
+}
+
+func (s *memoryStore) Release(_ context.Context, id content.ID) error {
+	delete(s.held, id)
+	return nil
+}
+
+func (s *memoryStore) Held(id content.ID) (share.Held, bool, error) {
+	x, found := s.held[id]
+	return x, found, nil
+}
+
+func (s *memoryStore) Usage() share.Usage {
+	u := share.Usage{Quota: s.quota, Free: -1}
+	for _, x := range s.held {
+		u.Used += x.Bytes
+	}
+	return u
+}
+
+// newTestConfig returns the Config of a member without Raft, whose store has a quota of 100 bytes and the given replicas.
+func newTestConfig(t *testing.T, replicas ...share.Held) (Config, *memoryStore) {
+	log := slog.New(slog.DiscardHandler)
+	store := &memoryStore{quota: 100, held: map[content.ID]share.Held{}}
+	copies := NewInventory(store, "self", 0, log)
+	for _, x := range replicas {
+		store.held[x.ID] = x
+		copies.Refresh(x.ID)
+	}
+
+	return Config{
+		Dir:          t.TempDir(),
+		Self:         "self",
+		Copies:       copies,
+		Scrub:        ScrubDefault,
+		Regret:       RegretFor,
+		Member:       &fakeMember{},
+		IsSecondName: func(string) bool { return false },
+		Log:          log,
+	}, store
 }

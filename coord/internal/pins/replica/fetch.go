@@ -41,7 +41,7 @@ func (r *Replicator) startFetches(ctx context.Context) {
 		o := share.HoldOptions{
 			Kind:         share.Kind(pin.Kind.String()),
 			Size:         pin.Size,
-			Sources:      r.listDownloadSources(r.View.State, r.View.Plan, pin),
+			Sources:      listDownloadSources(r.Self, r.View.State, r.View.Plan, pin),
 			Adopt:        r.Member.Adopts() || r.Copies.isAdoptionPending(id),
 			Previous:     r.findPreviousVersion(r.View.State, id),
 			InBackground: isRepair(pin),
@@ -209,9 +209,9 @@ const sourcesMax = 16
 
 // listDownloadSources returns the peers that a download asks first: members with a verified replica, the peer that
 // pinned the content, and members that download it at the same time.
-func (r *Replicator) listDownloadSources(state *pinset.State, plan *pinset.Plan, pin pinset.Pin) []peer.AddrInfo {
+func listDownloadSources(self pinset.Peer, state *pinset.State, plan *pinset.Plan, pin pinset.Pin) []peer.AddrInfo {
 	var list []peer.AddrInfo
-	seen := map[pinset.Peer]bool{r.Self: true}
+	seen := map[pinset.Peer]bool{self: true}
 	add := func(p pinset.Peer, addrs []string) {
 		if seen[p] || len(list) == sourcesMax {
 			return

@@ -210,3 +210,13 @@ func (r *Replicator) awaitsSuccessor(id content.ID) bool {
 	defer r.mu.Unlock()
 	return r.awaiting[id]
 }
+
+// listDamagedVersions returns the damaged replicas that are kept for this group without a pin.
+func (r *Replicator) listDamagedVersions(have map[content.ID]share.Held) (ids []content.ID) {
+	for id := range r.unpinned {
+		if have[id].Damaged {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}

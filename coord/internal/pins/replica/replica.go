@@ -99,9 +99,9 @@ type Replicator struct {
 	Deletions *Deletions
 	Discards  *Discards
 	Problems  *Problems
+	Scrubber  *Scrubber
 
-	wake    signal        // a step is needed
-	urgent  chan struct{} // capacity 1; signals that a replica needs to be verified or repaired
+	wake    signal // a step is needed
 	fetches sync.WaitGroup
 	results chan fetchResult // capacity FetchesMax, enough for all downloads whose result was not processed yet
 
@@ -127,11 +127,9 @@ type Replicator struct {
 	hasJudged  atomic.Bool // see HasJudged
 	awaitsPins atomic.Bool // a pin is to be downloaded, so earlier versions wait
 
-	mu        sync.Mutex
-	repairs   []content.ID               // guarded by mu: replicas to verify after those in the field suspected, but before all others
-	suspected []content.ID               // guarded by mu: replicas to verify first
-	awaiting  map[content.ID]bool        // guarded by mu: see awaitsSuccessor
-	declined  map[content.ID]declinedPin // guarded by mu
+	mu       sync.Mutex
+	awaiting map[content.ID]bool        // guarded by mu: see awaitsSuccessor
+	declined map[content.ID]declinedPin // guarded by mu
 
 }
 
@@ -154,7 +152,6 @@ func Open(ctx context.Context, c Config) *Replicator {
 	r := &Replicator{
 		Config:   c,
 		wake:     newSignal(),
-		urgent:   make(chan struct{}, 1),
 		results:  make(chan fetchResult, FetchesMax),
 		retries:  retries{tries: map[content.ID]retryState{}},
 		active:   map[content.ID]context.CancelFunc{},
@@ -175,6 +172,7 @@ func Open(ctx context.Context, c Config) *Replicator {
 	r.Deletions = openDeletions(c)
 	r.Discards = newDiscards(c.Copies, r.wake)
 	r.Problems = newProblems()
+	r.Scrubber = newScrubber(c, r.Labels, r.Problems, r.wake)
 	return r
 }
 
@@ -184,8 +182,8 @@ func (r *Replicator) Run(ctx context.Context) error {
 	tasks, ctx := errgroup.WithContext(ctx)
 	tasks.Go(func() error { return r.runReconcileLoop(ctx) })
 	tasks.Go(func() error { return r.Reporter.sendHeartbeats(ctx) })
-	tasks.Go(func() error { return r.keepScrubbing(ctx) })
-	tasks.Go(func() error { return r.watchForDamagedReplicas(ctx) })
+	tasks.Go(func() error { return r.Scrubber.keepScrubbing(ctx) })
+	tasks.Go(func() error { return r.Scrubber.watchForDamagedReplicas(ctx) })
 	tasks.Go(func() error { return r.prover.keepRequestingProofs(ctx) })
 	tasks.Go(func() error { return r.prover.requestQueuedProofs(ctx) })
 	tasks.Go(func() error { return r.keepReviewing(ctx) })
@@ -291,7 +289,7 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 
 	d.spare = slices.DeleteFunc(d.spare, func(id content.ID) bool { return !r.prover.checkOrRequestProofs(r.View.Plan, id, now) })
 	r.Reporter.reportChangesToLeader(ctx, r.Raft.Leader(), d, now)
-	r.setRepairQueue(append(d.repair, r.listDamagedVersions(have)...))
+	r.Scrubber.setRepairQueue(append(d.repair, r.listDamagedVersions(have)...))
 
 	r.awaitsPins.Store(r.Problems.isAnyUntried(d.missing))
 	if !r.awaitsPins.Load() {

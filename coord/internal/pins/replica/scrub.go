@@ -2,9 +2,13 @@ package replica
 
 import (
 	"context"
+	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/state/pinset"
+	"github.com/p2pshare/p2pshare/coord/internal/state/raftnode"
+	"github.com/p2pshare/p2pshare/coord/internal/state/record"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/node/kit/chans"
 	"github.com/p2pshare/p2pshare/share"
@@ -20,11 +24,45 @@ const (
 	scrubRateMin = 16 << 20
 	scrubWait    = time.Hour // time limit for verifying one replica
 	scrubRetry   = 5 * time.Second
-	suspectedMax = 64 // maximum length of Replicator.suspected; if it is reached, a new entry replaces the last one
+	suspectedMax = 64 // maximum length of Scrubber.suspected; if it is reached, a new entry replaces the last one
 	// DamageEvery is the interval at which the store is asked whether it has found damaged replicas while
 	// serving them.
 	DamageEvery = 5 * time.Second
 )
+
+// Scrubber verifies and repairs this member's replicas. It owns the queues of those that can't wait for their turn.
+type Scrubber struct {
+	group    record.GroupID
+	self     pinset.Peer
+	raft     *raftnode.Node
+	copies   *Inventory
+	period   time.Duration // in which each replica is verified
+	log      *slog.Logger
+	labels   *Labels
+	problems *Problems
+	wakeLoop signal
+
+	urgent signal // a replica needs to be verified or repaired
+
+	mu        sync.Mutex
+	suspected []content.ID // guarded by mu: replicas to verify first
+	repairs   []content.ID // guarded by mu: replicas to verify after the suspected ones, but before all others
+}
+
+func newScrubber(c Config, labels *Labels, problems *Problems, wakeLoop signal) *Scrubber {
+	return &Scrubber{
+		group:    c.Group,
+		self:     c.Self,
+		raft:     c.Raft,
+		copies:   c.Copies,
+		period:   c.Scrub,
+		log:      c.Log,
+		labels:   labels,
+		problems: problems,
+		wakeLoop: wakeLoop,
+		urgent:   newSignal(),
+	}
+}
 
 // damageFinder is a Store that also finds damage between scrubs.
 type damageFinder interface {
@@ -34,27 +72,29 @@ type damageFinder interface {
 
 // watchForDamagedReplicas checks once for replicas that are missing on the disk, and then regularly for replicas that
 // were found to be damaged, or that the store has recovered.
-func (r *Replicator) watchForDamagedReplicas(ctx context.Context) error {
-	s, can := r.Copies.Store.(damageFinder)
+func (sc *Scrubber) watchForDamagedReplicas(ctx context.Context) error {
+	s, can := sc.copies.Store.(damageFinder)
 	if !can {
 		return nil
 	}
-	if !r.Copies.filesChecked.Swap(true) {
+
+	if !sc.copies.filesChecked.Swap(true) {
 		if err := s.FindMissing(ctx); err != nil && ctx.Err() == nil {
-			r.Log.Warn("checking for missing replicas failed", "err", err)
+			sc.log.Warn("checking for missing replicas failed", "err", err)
 		}
 	}
+
 	tick := time.Tick(DamageEvery)
 	for {
 		ids, err := s.Damaged(ctx)
 		if err != nil && ctx.Err() == nil {
-			r.Log.Warn("reading the list of damaged replicas failed", "err", err)
+			sc.log.Warn("reading the list of damaged replicas failed", "err", err)
 		}
-		if r.Copies.RefreshRecovered(ctx) || (err == nil && r.Copies.refreshDamaged(ids)) {
-			r.Wake()
+		if sc.copies.RefreshRecovered(ctx) || (err == nil && sc.copies.refreshDamaged(ids)) {
+			sc.wakeLoop.send()
 		}
-		if r.Copies.forgetChangedAdoptions() {
-			r.Wake()
+		if sc.copies.forgetChangedAdoptions() {
+			sc.wakeLoop.send()
 		}
 		if chans.Await(ctx, tick) != nil {
 			return nil
@@ -65,25 +105,27 @@ func (r *Replicator) watchForDamagedReplicas(ctx context.Context) error {
 // keepScrubbing verifies this member's replicas, the one with the oldest verification first. A replica is due after
 // half of the period. During downloads, it can wait until three quarters of the period. So all replicas are
 // verified within the period. Replicas that are damaged or failed a proof come before all others.
-func (r *Replicator) keepScrubbing(ctx context.Context) error {
-	tick := time.Tick(min(time.Minute, max(r.Scrub/100, 200*time.Millisecond)))
+func (sc *Scrubber) keepScrubbing(ctx context.Context) error {
+	tick := time.Tick(min(time.Minute, max(sc.period/100, 200*time.Millisecond)))
 	again := map[content.ID]time.Time{} // replicas that could not be repaired, with the time of the next attempt
 	failures := map[content.ID]int{}
+
 	for {
-		id, urgent, wait := r.nextReplicaToScrub(again, time.Now())
+		id, urgent, wait := sc.nextReplicaToScrub(again, time.Now())
 		if wait {
 			select {
 			case <-tick:
-			case <-r.urgent:
+			case <-sc.urgent:
 			case <-awaitNextRetry(again):
 			case <-ctx.Done():
 				return nil
 			}
 			continue
 		}
-		if err := r.scrubReplica(ctx, id, urgent); err != nil && ctx.Err() == nil {
-			r.Log.Warn("verifying a replica failed", "id", id, "err", err)
-			again[id] = time.Now().Add(r.chooseScrubRetry(id, failures[id]))
+
+		if err := sc.scrubReplica(ctx, id, urgent); err != nil && ctx.Err() == nil {
+			sc.log.Warn("verifying a replica failed", "id", id, "err", err)
+			again[id] = time.Now().Add(sc.chooseScrubRetry(id, failures[id]))
 			failures[id]++
 		} else {
 			delete(failures, id)
@@ -111,72 +153,66 @@ func awaitNextRetry(retryAt map[content.ID]time.Time) <-chan time.Time {
 }
 
 // chooseScrubRetry lets unpinned content wait longer each time, because a damaged version may stay for a year.
-func (r *Replicator) chooseScrubRetry(id content.ID, failures int) time.Duration {
-	if _, pinned := r.Raft.FSM.Clone().Pin(id); pinned {
+func (sc *Scrubber) chooseScrubRetry(id content.ID, failures int) time.Duration {
+	if _, pinned := sc.raft.FSM.Clone().Pin(id); pinned {
 		return scrubRetry
 	}
-	return doubleDelay(scrubRetry, failures, r.Scrub)
-}
-
-// listDamagedVersions returns the damaged replicas that are kept for this group without a pin.
-func (r *Replicator) listDamagedVersions(have map[content.ID]share.Held) (ids []content.ID) {
-	for id := range r.unpinned {
-		if have[id].Damaged {
-			ids = append(ids, id)
-		}
-	}
-	return ids
+	return doubleDelay(scrubRetry, failures, sc.period)
 }
 
 // nextReplicaToScrub returns the next replica to verify. The result wait is true if nothing is due.
-func (r *Replicator) nextReplicaToScrub(retryAt map[content.ID]time.Time, now time.Time) (id content.ID, urgent, wait bool) {
-	if r.Copies.IsUnmounted() {
+func (sc *Scrubber) nextReplicaToScrub(retryAt map[content.ID]time.Time, now time.Time) (id content.ID, urgent, wait bool) {
+	if sc.copies.IsUnmounted() {
 		return id, false, true
 	}
-	if id, ok := r.takeNextRepair(retryAt, now); ok {
+	if id, ok := sc.takeNextRepair(retryAt, now); ok {
 		return id, true, false
 	}
-	id, oldest := r.Copies.leastRecentlyVerified(retryAt, now)
+	id, oldest := sc.copies.leastRecentlyVerified(retryAt, now)
 	age := now.Sub(oldest)
-	return id, false, id.IsZero() || age < r.Scrub/2 || (age < 3*r.Scrub/4 && r.Copies.isFetching())
+	return id, false, id.IsZero() || age < sc.period/2 || (age < 3*sc.period/4 && sc.copies.isFetching())
 }
 
-func (r *Replicator) scrubReplica(ctx context.Context, id content.ID, urgent bool) error {
+func (sc *Scrubber) scrubReplica(ctx context.Context, id content.ID, urgent bool) error {
 	ctx, cancel := context.WithTimeout(ctx, scrubWait)
 	defer cancel()
+
 	o := share.ScrubOptions{}
 	if !urgent {
-		o.Rate = max(scrubRateMin, int64(4*float64(r.Copies.storedBytes())/r.Scrub.Seconds()))
+		o.Rate = max(scrubRateMin, int64(4*float64(sc.copies.storedBytes())/sc.period.Seconds()))
 	}
-	state := r.Raft.FSM.Clone()
+
+	state := sc.raft.FSM.Clone()
 	pin, pinned := state.Pin(id)
-	if _, isOfGroup := r.Copies.findPurpose(id, r.Group); isOfGroup && !pinned {
-		pin.Copies = r.guessVersionCopies(id)
+	if _, isOfGroup := sc.copies.findPurpose(id, sc.group); isOfGroup && !pinned {
+		pin.Copies = sc.guessVersionCopies(id)
 	}
-	r.Copies.Refresh(id) // the scrub of another version may have repaired it
-	if x, _ := r.Copies.Replica(id); !pinned && !x.Damaged {
+	sc.copies.Refresh(id) // the scrub of another version may have repaired it
+	if x, _ := sc.copies.Replica(id); !pinned && !x.Damaged {
 		// Of the earlier versions that have a file, only the oldest reads it.
-		o.Except = r.Copies.findVersionBefore(id)
+		o.Except = sc.copies.findVersionBefore(id)
 	}
-	o.Sources = r.listDownloadSources(state, nil, pin)
-	s, err := r.Copies.Store.Scrub(ctx, id, o)
-	r.Copies.Refresh(id)
+	o.Sources = listDownloadSources(sc.self, state, nil, pin)
+
+	s, err := sc.copies.Store.Scrub(ctx, id, o)
+	sc.copies.Refresh(id)
 	if s.Damaged > 0 {
-		r.Log.Warn("a replica was damaged", "id", id, "groups", s.Damaged, "fetched", s.Fetched, "err", err)
+		sc.log.Warn("a replica was damaged", "id", id, "groups", s.Damaged, "fetched", s.Fetched, "err", err)
 	}
+
 	problem := report.Problem("")
-	if x, _ := r.Copies.Replica(id); x.Damaged {
+	if x, _ := sc.copies.Replica(id); x.Damaged {
 		problem = classifyFetchError(err)
 	}
-	r.Problems.setProblem(id, problem)
-	r.Wake()
+	sc.problems.setProblem(id, problem)
+	sc.wakeLoop.send()
 	return err
 }
 
 // guessVersionCopies returns the members that may have an earlier version, beginning with the holders of its name.
-func (r *Replicator) guessVersionCopies(id content.ID) (members []pinset.Peer) {
-	state, plan := r.Raft.Plan()
-	for _, l := range r.Labels.findLabels(state, id) {
+func (sc *Scrubber) guessVersionCopies(id content.ID) (members []pinset.Peer) {
+	state, plan := sc.raft.Plan()
+	for _, l := range sc.labels.findLabels(state, id) {
 		current, _ := state.Resolve(l.Lookup)
 		place, _ := plan.Place(current.ID)
 		members = append(members, place.Holders...)
@@ -189,33 +225,33 @@ func (r *Replicator) guessVersionCopies(id content.ID) (members []pinset.Peer) {
 	return members
 }
 
-func (r *Replicator) setRepairQueue(ids []content.ID) {
-	r.mu.Lock()
-	r.repairs = ids
-	r.mu.Unlock()
+func (sc *Scrubber) setRepairQueue(ids []content.ID) {
+	sc.mu.Lock()
+	sc.repairs = ids
+	sc.mu.Unlock()
 	if len(ids) > 0 {
-		chans.TrySend(r.urgent, struct{}{})
+		sc.urgent.send()
 	}
 }
 
 // AddMend records that a replica may be damaged, so that it is verified before all others.
-func (r *Replicator) AddMend(id content.ID) {
-	r.mu.Lock()
-	r.suspected = append(r.suspected[:min(len(r.suspected), suspectedMax)], id)
-	r.mu.Unlock()
-	chans.TrySend(r.urgent, struct{}{})
+func (sc *Scrubber) AddMend(id content.ID) {
+	sc.mu.Lock()
+	sc.suspected = append(sc.suspected[:min(len(sc.suspected), suspectedMax)], id)
+	sc.mu.Unlock()
+	sc.urgent.send()
 }
 
 // takeNextRepair returns the next replica to repair, and removes it from its list. It drops replicas whose next
 // attempt is not due yet.
-func (r *Replicator) takeNextRepair(retryAt map[content.ID]time.Time, now time.Time) (content.ID, bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, list := range []*[]content.ID{&r.suspected, &r.repairs} {
+func (sc *Scrubber) takeNextRepair(retryAt map[content.ID]time.Time, now time.Time) (content.ID, bool) {
+	sc.mu.Lock()
+	defer sc.mu.Unlock()
+	for _, list := range []*[]content.ID{&sc.suspected, &sc.repairs} {
 		for len(*list) > 0 {
 			id := (*list)[0]
 			*list = (*list)[1:]
-			if now.After(retryAt[id]) && r.Copies.Has(id) {
+			if now.After(retryAt[id]) && sc.copies.Has(id) {
 				return id, true
 			}
 		}
