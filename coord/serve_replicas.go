@@ -86,9 +86,9 @@ func (q replicaQuery) describeHolding(id content.ID) Holding {
 		x.AwaitsAttrs = x.Verified != 0 && pin.Kind == KindDir
 		return x
 	}
-	x.Volunteers = (!pinned && q.isBehind) || q.replicator.Volunteers(q.plan, id)
-	x.StandsIn = q.replicator.StandsIn(q.plan, id)
-	x.CanStandIn = q.hasLeader && q.replicator.CanStandIn(q.plan, id)
+	x.Volunteers = (!pinned && q.isBehind) || q.replicator.Volunteer.Volunteers(q.plan, id)
+	x.StandsIn = q.replicator.Volunteer.StandsIn(q.plan, id)
+	x.CanStandIn = q.hasLeader && q.replicator.Volunteer.CanStandIn(q.plan, id)
 	if x.Verified == 0 {
 		x.Problem = q.replicator.Problems.Problem(id)
 		if q.usage.NotMounted != nil {

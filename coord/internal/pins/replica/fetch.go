@@ -148,8 +148,8 @@ func (r *Replicator) recordFetchResult(f fetchResult) {
 	}
 
 	problem := classifyFetchError(f.err)
-	if pin, _ := r.View.State.Pin(f.id); problem == report.ProblemDisk && r.volunteered[f.id] {
-		r.decline(pin)
+	if pin, _ := r.View.State.Pin(f.id); problem == report.ProblemDisk && r.Volunteer.hasVolunteered(f.id) {
+		r.Volunteer.declinePin(pin)
 	}
 	if problem == report.ProblemRoom {
 		problem = r.answerLackOfRoom(f)
@@ -175,8 +175,8 @@ func (r *Replicator) answerLackOfRoom(f fetchResult) report.Problem {
 	missing := estimateMissingBytes(f.err, pin.Size, usage)
 	mayBorrow := !now.isDiskFull && missing > f.overdraft // otherwise the store grants no overdraft
 	switch {
-	case r.volunteered[f.id]:
-		r.decline(pin)
+	case r.Volunteer.hasVolunteered(f.id):
+		r.Volunteer.declinePin(pin)
 	case r.Copies.requestRoom(missing, time.Now()):
 		return ""
 	case mayBorrow && r.lendRoom(f.id, missing):

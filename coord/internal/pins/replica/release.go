@@ -151,7 +151,7 @@ func (r *Replicator) judgePartialDownload(id content.ID) verdict {
 	}
 	current, _ := r.View.State.Resolve(share.Name(was.Name).Lookup())
 	place, _ := r.View.Plan.Place(current.ID)
-	isAwaited := (slices.Contains(place.Holders, r.Self) || r.CanStandIn(r.View.Plan, current.ID)) && !r.Copies.Has(current.ID)
+	isAwaited := (slices.Contains(place.Holders, r.Self) || r.Volunteer.CanStandIn(r.View.Plan, current.ID)) && !r.Copies.Has(current.ID)
 	if isAwaited && r.Problems.Problem(current.ID) != report.ProblemRoom {
 		return stays
 	}

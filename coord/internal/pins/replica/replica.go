@@ -100,6 +100,7 @@ type Replicator struct {
 	Discards  *Discards
 	Problems  *Problems
 	Scrubber  *Scrubber
+	Volunteer *Volunteer
 
 	wake    signal // a step is needed
 	fetches sync.WaitGroup
@@ -112,8 +113,7 @@ type Replicator struct {
 	released time.Time    // time of the last check for replicas to delete
 	queue    []content.ID // content to download now
 
-	volunteered    map[content.ID]bool // see volunteer.go
-	pinnedVersions int                 // number of replicas that stay as pinnedversions.go describes
+	pinnedVersions int // number of replicas that stay as pinnedversions.go describes
 
 	spare []spareReplica // as of the last check for replicas to delete, sorted by sortSpare
 
@@ -121,15 +121,13 @@ type Replicator struct {
 	loans     storedList[loan]
 	displaced storedList[displacement]
 
-	standIns   standIns
 	reviews    reviews
 	copying    versionCopies
 	hasJudged  atomic.Bool // see HasJudged
 	awaitsPins atomic.Bool // a pin is to be downloaded, so earlier versions wait
 
 	mu       sync.Mutex
-	awaiting map[content.ID]bool        // guarded by mu: see awaitsSuccessor
-	declined map[content.ID]declinedPin // guarded by mu
+	awaiting map[content.ID]bool // guarded by mu: see awaitsSuccessor
 
 }
 
@@ -157,8 +155,6 @@ func Open(ctx context.Context, c Config) *Replicator {
 		active:   map[content.ID]context.CancelFunc{},
 		attrs:    knownAttrs{stored: map[content.ID][]content.ID{}},
 		unpinned: map[content.ID]ending{},
-		declined: map[content.ID]declinedPin{},
-		standIns: standIns{chosen: map[content.ID]bool{}},
 		reviews:  reviews{wake: make(chan struct{}, 1), offered: map[string]bool{}},
 		copying:  versionCopies{attrsTries: map[content.ID]int{}, declined: map[content.ID]declinedVersion{}},
 	}
@@ -173,6 +169,7 @@ func Open(ctx context.Context, c Config) *Replicator {
 	r.Discards = newDiscards(c.Copies, r.wake)
 	r.Problems = newProblems()
 	r.Scrubber = newScrubber(c, r.Labels, r.Problems, r.wake)
+	r.Volunteer = newVolunteer(c, r.Problems, r.wake)
 	return r
 }
 
@@ -187,7 +184,7 @@ func (r *Replicator) Run(ctx context.Context) error {
 	tasks.Go(func() error { return r.prover.keepRequestingProofs(ctx) })
 	tasks.Go(func() error { return r.prover.requestQueuedProofs(ctx) })
 	tasks.Go(func() error { return r.keepReviewing(ctx) })
-	tasks.Go(func() error { return r.keepStandingIn(ctx) })
+	tasks.Go(func() error { return r.Volunteer.keepStandingIn(ctx) })
 	return tasks.Wait()
 }
 
@@ -261,7 +258,7 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 
 	have := r.Copies.Snapshot()
 	d := compareWithStore(state, plan, r.Self, have)
-	r.addVolunteered(&d, plan)
+	r.Volunteer.addVolunteered(&d, plan)
 	withoutAttrs := r.findMissingAttrs(state, have, d)
 	incomplete := slices.Concat(d.missing, withoutAttrs)
 	took = time.Since(now)

@@ -31,27 +31,27 @@ const (
 )
 
 // keepStandingIn chooses the pins for which this member stands in. It asks nobody while all pins have their replicas.
-func (r *Replicator) keepStandingIn(ctx context.Context) error {
+func (vo *Volunteer) keepStandingIn(ctx context.Context) error {
 	var seen uint64 // index of the state at the last round
 	var last []pinset.Shortage
 	var askAt time.Time
 	again := standInAfter
 
-	for chans.Await(ctx, r.Member.NextPulse()) == nil {
-		hasNews := r.Raft.FSM.View(nil) != seen
+	for chans.Await(ctx, vo.member.NextPulse()) == nil {
+		hasNews := vo.raft.FSM.View(nil) != seen
 		isDue := len(last) > 0 && !time.Now().Before(askAt)
-		if !(hasNews || isDue) || !isUpToDate(r.Raft) {
+		if !(hasNews || isDue) || !isUpToDate(vo.raft) {
 			continue
 		}
 
 		began := time.Now()
-		seen = r.Raft.FSM.View(nil)
-		_, plan := r.Raft.Plan()
-		now := slices.Collect(plan.Shortages(r.Self))
+		seen = vo.raft.FSM.View(nil)
+		_, plan := vo.raft.Plan()
+		now := slices.Collect(plan.Shortages(vo.self))
 		pause := min(busyPauseFactor*time.Since(began), standInAgainMax)
 
 		if isDue {
-			r.addStandIns(r.chooseStandIns(ctx, plan, now))
+			vo.addStandIns(vo.chooseStandIns(ctx, plan, now))
 			again = min(2*again, standInAgainMax)
 			askAt = time.Now().Add(again)
 		}
@@ -72,12 +72,12 @@ type vacancy struct {
 	reserve []pinset.Peer // in the order in which they stand in
 }
 
-func (r *Replicator) chooseStandIns(ctx context.Context, plan *pinset.Plan, shortages []pinset.Shortage) (chosen []content.ID) {
+func (vo *Volunteer) chooseStandIns(ctx context.Context, plan *pinset.Plan, shortages []pinset.Shortage) (chosen []content.ID) {
 	shortages = slices.DeleteFunc(slices.Clone(shortages), func(s pinset.Shortage) bool {
-		return r.Copies.Has(s.ID) || r.StandsIn(plan, s.ID) || !r.CanStandIn(plan, s.ID)
+		return vo.copies.Has(s.ID) || vo.StandsIn(plan, s.ID) || !vo.CanStandIn(plan, s.ID)
 	})
 
-	poll := holdingPoll{replicator: r, index: plan.State().Index(), offline: map[pinset.Peer]bool{}}
+	poll := holdingPoll{self: vo.self, member: vo.member, index: plan.State().Index(), offline: map[pinset.Peer]bool{}}
 	for page := range slices.Chunk(shortages, wire.PageMax) {
 		holders := map[content.ID][]pinset.Peer{}
 		for _, s := range page {
@@ -95,7 +95,7 @@ func (r *Replicator) chooseStandIns(ctx context.Context, plan *pinset.Plan, shor
 
 		for _, s := range page {
 			v := vacancy{countOpenReplicas(s, ofHolders[s.ID]), reserves[s.ID]}
-			if v.fallsTo(r.Self, ofReserves[s.ID]) {
+			if v.fallsTo(vo.self, ofReserves[s.ID]) {
 				chosen = append(chosen, s.ID)
 			}
 		}
@@ -130,9 +130,10 @@ func listReserveWithoutReplica(plan *pinset.Plan, id content.ID) []pinset.Peer {
 
 // holdingPoll asks other members about their replicas. A member that does not answer is not asked again.
 type holdingPoll struct {
-	replicator *Replicator
-	index      uint64 // of the state that has the pins
-	offline    map[pinset.Peer]bool
+	self    pinset.Peer
+	member  Member
+	index   uint64 // of the state that has the pins
+	offline map[pinset.Peer]bool
 }
 
 // ask returns the answers about each pin, which include those of its listed members.
@@ -144,13 +145,13 @@ func (p holdingPoll) ask(ctx context.Context, members map[content.ID][]pinset.Pe
 		request.IDs = append(request.IDs, id)
 		byPin[id] = map[pinset.Peer]report.Holding{}
 		for _, member := range list {
-			if member != p.replicator.Self && !p.offline[member] {
+			if member != p.self && !p.offline[member] {
 				asked[member] = true
 			}
 		}
 	}
 
-	answers := askMembers(ctx, p.replicator.Member, slices.Collect(maps.Keys(asked)), request)
+	answers := askMembers(ctx, p.member, slices.Collect(maps.Keys(asked)), request)
 	for member := range asked {
 		a, hasAnswered := answers[member]
 		p.offline[member] = !hasAnswered
@@ -179,46 +180,46 @@ type standIns struct {
 	chosen map[content.ID]bool // guarded by mu
 }
 
-func (r *Replicator) addStandIns(ids []content.ID) {
+func (vo *Volunteer) addStandIns(ids []content.ID) {
 	if len(ids) == 0 {
 		return
 	}
 
-	r.standIns.mu.Lock()
+	vo.standIns.mu.Lock()
 	for _, id := range ids {
-		r.standIns.chosen[id] = true
+		vo.standIns.chosen[id] = true
 	}
-	r.standIns.mu.Unlock()
-	r.Wake()
+	vo.standIns.mu.Unlock()
+	vo.wakeLoop.send()
 }
 
 // listStandIns returns the pins for which this member still stands in, and forgets the others. A download that has begun goes on
 // until the pin has its replicas, also after a restart, because the holder may be online only for a moment.
-func (r *Replicator) listStandIns(plan *pinset.Plan) []content.ID {
-	begun := r.Copies.Partials()
+func (vo *Volunteer) listStandIns(plan *pinset.Plan) []content.ID {
+	begun := vo.copies.Partials()
 
-	r.standIns.mu.Lock()
-	defer r.standIns.mu.Unlock()
+	vo.standIns.mu.Lock()
+	defer vo.standIns.mu.Unlock()
 	for _, id := range begun {
-		r.standIns.chosen[id] = true
+		vo.standIns.chosen[id] = true
 	}
-	maps.DeleteFunc(r.standIns.chosen, func(id content.ID, _ bool) bool { return !r.CanStandIn(plan, id) })
-	return slices.Collect(maps.Keys(r.standIns.chosen))
+	maps.DeleteFunc(vo.standIns.chosen, func(id content.ID, _ bool) bool { return !vo.CanStandIn(plan, id) })
+	return slices.Collect(maps.Keys(vo.standIns.chosen))
 }
 
 // CanStandIn reports whether a pin lacks a replica, and this member would make it for a holder that can't.
-func (r *Replicator) CanStandIn(plan *pinset.Plan, id content.ID) bool {
-	if _, isShort := plan.ShortageOf(id, r.Self); !isShort || r.Copies.IsUnmounted() {
+func (vo *Volunteer) CanStandIn(plan *pinset.Plan, id content.ID) bool {
+	if _, isShort := plan.ShortageOf(id, vo.self); !isShort || vo.copies.IsUnmounted() {
 		return false
 	}
 	pin, _ := plan.State().Pin(id)
-	return r.Copies.Has(id) || r.mayFit(plan.State(), pin)
+	return vo.copies.Has(id) || vo.mayFit(plan.State(), pin)
 }
 
 // StandsIn reports whether this member makes a replica for a holder that can't, and the group does not count it yet.
-func (r *Replicator) StandsIn(plan *pinset.Plan, id content.ID) bool {
-	r.standIns.mu.Lock()
-	isChosen := r.standIns.chosen[id]
-	r.standIns.mu.Unlock()
-	return isChosen && r.CanStandIn(plan, id)
+func (vo *Volunteer) StandsIn(plan *pinset.Plan, id content.ID) bool {
+	vo.standIns.mu.Lock()
+	isChosen := vo.standIns.chosen[id]
+	vo.standIns.mu.Unlock()
+	return isChosen && vo.CanStandIn(plan, id)
 }
