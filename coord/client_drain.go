@@ -170,7 +170,7 @@ func (v *versionDrain) addTo(ctx context.Context, d *Draining) error {
 
 func (v *versionDrain) count(ctx context.Context) (err error) {
 	if r := v.group.awaitReplicator(ctx); r != nil {
-		v.copies, err = r.OfferEarlierCopies(ctx)
+		v.copies, err = r.Reviewer.OfferEarlierCopies(ctx)
 		v.counted = time.Now()
 	}
 	return err

@@ -50,7 +50,7 @@ func (cl *Client) addLastVersions(ctx context.Context, of peer.ID, last *LastCop
 	if r == nil {
 		return nil
 	}
-	copies, err := r.ListEarlierCopies(ctx, Peer(of.String()))
+	copies, err := r.Reviewer.ListEarlierCopies(ctx, Peer(of.String()))
 	if err != nil {
 		return err
 	}

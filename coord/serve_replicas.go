@@ -42,14 +42,14 @@ func (g server) answerReplicaQuery(n *raftnode.Node, origin requestOrigin, r wir
 	}
 	if q.replicator != nil && r.Lookup != "" {
 		q.addVersions(&a)
-		a.Declined = q.replicator.ListDeclined(r.Lookup)
+		a.Declined = q.replicator.Reviewer.ListDeclined(r.Lookup)
 		a.Deleted = q.replicator.Deletions.ListDeleted(r.Lookup)
 		a.FirstDeleted = q.replicator.Deletions.IsFirstDeleted(r.Lookup, q.state.History(r.Lookup))
 		current, _ := q.state.Resolve(r.Lookup)
 		a.Displaced, a.MakingRoom = q.replicator.ListDisplacedBy(current.ID)
 	}
 	if _, isMember := q.state.Member(origin.peer); q.replicator != nil && r.Offers && isMember {
-		q.replicator.ReviewSoon(r.Lookup)
+		q.replicator.Reviewer.ReviewSoon(r.Lookup)
 	}
 	return a, nil
 }

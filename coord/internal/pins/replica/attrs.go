@@ -57,8 +57,8 @@ func (r *Replicator) LacksAttrs(pin pinset.Pin) bool {
 // come back with other times and modes.
 func chooseAttrsOverdraft(quota int64) int64 { return quota / 128 }
 
-func (r *Replicator) holdAttrs(ctx context.Context, store attrsStore, dir, list content.ID, o share.HoldOptions) error {
-	o.Overdraft += chooseAttrsOverdraft(r.Copies.Store.Usage().Quota)
+func (cs *Inventory) holdAttrs(ctx context.Context, store attrsStore, dir, list content.ID, o share.HoldOptions) error {
+	o.Overdraft += chooseAttrsOverdraft(cs.Store.Usage().Quota)
 	return store.HoldAttrs(ctx, dir, list, o)
 }
 
@@ -66,7 +66,7 @@ func (r *Replicator) fetchAttrs(ctx context.Context, pin pinset.Pin, o share.Hol
 	lists := pin.Source.AttrsIDs()
 	if store, can := r.Copies.Store.(attrsStore); can {
 		for _, list := range lists {
-			err = errors.Join(err, r.holdAttrs(ctx, store, pin.ID, list, o))
+			err = errors.Join(err, r.Copies.holdAttrs(ctx, store, pin.ID, list, o))
 		}
 	}
 	if err != nil {

@@ -63,8 +63,8 @@ func (c *versionCopies) giveWay() bool {
 }
 
 // ListDeclined returns the versions of a name that this member does not copy.
-func (r *Replicator) ListDeclined(lookup string) []content.ID {
-	ids := r.Deletions.ListDeleted(lookup)
+func (r *Reviewer) ListDeclined(lookup string) []content.ID {
+	ids := r.deletions.ListDeleted(lookup)
 	r.copying.mu.Lock()
 	defer r.copying.mu.Unlock()
 	for id, d := range r.copying.declined {
@@ -76,14 +76,15 @@ func (r *Replicator) ListDeclined(lookup string) []content.ID {
 }
 
 // reconsiderDeclined reviews the names for whose versions there is room by now.
-func (r *Replicator) reconsiderDeclined() {
+func (r *Reviewer) reconsiderDeclined() {
 	r.copying.mu.Lock()
 	hasDeclined := len(r.copying.declined) > 0
 	r.copying.mu.Unlock()
 	if !hasDeclined {
 		return
 	}
-	room := r.measureRoom()
+
+	room := r.copies.measureRoom()
 	r.copying.mu.Lock()
 	defer r.copying.mu.Unlock()
 	for id, d := range r.copying.declined {
@@ -95,21 +96,24 @@ func (r *Replicator) reconsiderDeclined() {
 }
 
 // copyVersions downloads and labels the versions that this member lacks. It deletes nothing for them.
-func (r *Replicator) copyVersions(ctx context.Context, s *survey, wanted []report.Version) (isDone bool) {
+func (r *Reviewer) copyVersions(ctx context.Context, s *survey, wanted []report.Version) (isDone bool) {
 	isDone = true
 	skipped := r.ListDeclined(s.lookup)
 	newer := s.history[0].ID
+
 	for _, v := range wanted {
 		isUnwelcome := s.isCurrent(v) || slices.Contains(skipped, v.ID) || !s.needsHolders(v)
-		if isUnwelcome && !r.Copies.Has(v.ID) {
+		if isUnwelcome && !r.copies.Has(v.ID) {
 			continue
 		}
+
 		err := r.copyVersion(ctx, s, v, newer)
 		if err == nil {
 			newer = v.ID
 			continue
 		}
-		r.Log.Debug("an earlier version was not copied", "id", v.ID, "err", err)
+
+		r.log.Debug("an earlier version was not copied", "id", v.ID, "err", err)
 		skipped = append(skipped, v.ID)
 		if classifyFetchError(err) == report.ProblemRoom {
 			r.declineForRoom(ctx, s.lookup, v, err)
@@ -120,62 +124,68 @@ func (r *Replicator) copyVersions(ctx context.Context, s *survey, wanted []repor
 	return isDone
 }
 
-func (r *Replicator) declineForRoom(ctx context.Context, lookup string, v report.Version, failure error) {
-	missing := estimateMissingBytes(failure, v.Size, r.Copies.Store.Usage())
+func (r *Reviewer) declineForRoom(ctx context.Context, lookup string, v report.Version, failure error) {
+	missing := estimateMissingBytes(failure, v.Size, r.copies.Store.Usage())
 	r.dropPartialVersion(ctx, v.ID)
-	r.copying.decline(v.ID, declinedVersion{lookup, max(r.measureRoom(), 0) + missing})
+	r.copying.decline(v.ID, declinedVersion{lookup, max(r.copies.measureRoom(), 0) + missing})
 }
 
 // dropPartialVersion frees the space of a failed download, unless the content has been pinned meanwhile.
-func (r *Replicator) dropPartialVersion(ctx context.Context, id content.ID) {
-	_, pinned := r.Raft.FSM.Clone().Pin(id)
-	if !pinned && !r.Copies.Has(id) && !r.Member.WantedElsewhere(id) {
-		r.Copies.Drop(ctx, id)
+func (r *Reviewer) dropPartialVersion(ctx context.Context, id content.ID) {
+	_, pinned := r.raft.FSM.Clone().Pin(id)
+	if !pinned && !r.copies.Has(id) && !r.member.WantedElsewhere(id) {
+		r.copies.Drop(ctx, id)
 	}
 }
 
 // copyVersion does nothing if this member lists the version already. newer is a replica with similar files.
-func (r *Replicator) copyVersion(ctx context.Context, s *survey, v report.Version, newer content.ID) error {
+func (r *Reviewer) copyVersion(ctx context.Context, s *survey, v report.Version, newer content.ID) error {
 	l := label{Lookup: s.lookup, Name: v.Name, By: v.By, At: v.At, Index: v.Index, Original: v.Original, IsHearsay: !s.isLogged(v)}
-	labels := r.Labels.findLabels(s.state, v.ID)
-	isHere := r.Copies.Has(v.ID)
+	labels := r.labels.findLabels(s.state, v.ID)
+	isHere := r.copies.Has(v.ID)
 	switch {
 	case isHere && slices.Equal(labels, mergeLabels(labels, l)):
 		return nil
 	case r.awaitsPins.Load():
 		return errPinsFirst
-	case !isHere && r.measureRoom() <= 0:
+	case !isHere && r.copies.measureRoom() <= 0:
 		return share.ErrNoSpace
 	}
-	progress, ok := r.Copies.beginFetch(v.ID)
+
+	progress, ok := r.copies.beginFetch(v.ID)
 	if !ok {
 		return errPinsFirst
 	}
-	defer r.Copies.endFetch(v.ID)
-	defer r.Copies.Refresh(v.ID)
-	sources := listDownloadSources(r.Self, s.state, nil, pinset.Pin{Copies: s.listCopies(v.ID)})
+	defer r.copies.endFetch(v.ID)
+	defer r.copies.Refresh(v.ID)
+
+	sources := listDownloadSources(r.self, s.state, nil, pinset.Pin{Copies: s.listCopies(v.ID)})
 	o := share.HoldOptions{Kind: share.Kind(v.Kind.String()), Size: v.Size, Sources: sources, Previous: newer, InBackground: true}
 	if err := r.downloadVersion(ctx, v, o, progress); err != nil {
 		return err
 	}
-	r.Labels.addLabel(s.state, v.ID, l)
+
+	r.labels.addLabel(s.state, v.ID, l)
 	return nil
 }
 
-func (r *Replicator) downloadVersion(ctx context.Context, v report.Version, o share.HoldOptions, progress *share.Progress) error {
-	ctx, cancel := r.watchProgress(ctx, &o, progress)
+func (r *Reviewer) downloadVersion(ctx context.Context, v report.Version, o share.HoldOptions, progress *share.Progress) error {
+	ctx, cancel := r.copies.watchProgress(ctx, &o, progress)
 	defer cancel()
 	r.copying.setCancel(cancel)
 	defer r.copying.setCancel(nil)
-	if err := r.holdContent(ctx, v.ID, o); err != nil {
+
+	if err := r.copies.holdContent(ctx, v.ID, o, r.log); err != nil {
 		return err
 	}
+
 	attrs := v.ParseOriginal().Attrs
-	store, can := r.Copies.Store.(attrsStore)
+	store, can := r.copies.Store.(attrsStore)
 	if !can || attrs.IsZero() {
 		return nil
 	}
-	err := r.holdAttrs(ctx, store, v.ID, attrs, o)
+
+	err := r.copies.holdAttrs(ctx, store, v.ID, attrs, o)
 	r.copying.attrsTries[v.ID]++
 	mayComeLater := err != nil && classifyFetchError(err) != report.ProblemRoom
 	if mayComeLater && r.copying.attrsTries[v.ID] < attrsTriesMax {

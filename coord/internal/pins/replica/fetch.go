@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -43,7 +44,7 @@ func (r *Replicator) startFetches(ctx context.Context) {
 			Size:         pin.Size,
 			Sources:      listDownloadSources(r.Self, r.View.State, r.View.Plan, pin),
 			Adopt:        r.Member.Adopts() || r.Copies.isAdoptionPending(id),
-			Previous:     r.findPreviousVersion(r.View.State, id),
+			Previous:     r.Copies.findPreviousVersion(r.View.State, id),
 			InBackground: isRepair(pin),
 			Overdraft:    r.chooseOverdraft(id),
 		}
@@ -61,10 +62,10 @@ func isRepair(pin pinset.Pin) bool {
 
 // findPreviousVersion returns the latest content that had one of the names of id, and of which this member has a replica. It
 // returns the zero ID if there is none.
-func (r *Replicator) findPreviousVersion(state *pinset.State, id content.ID) content.ID {
+func (cs *Inventory) findPreviousVersion(state *pinset.State, id content.ID) content.ID {
 	for name := range state.NamesOf(id) {
 		for _, b := range state.History(name) {
-			if b.ID != id && r.Copies.Has(b.ID) {
+			if b.ID != id && cs.Has(b.ID) {
 				return b.ID
 			}
 		}
@@ -73,10 +74,10 @@ func (r *Replicator) findPreviousVersion(state *pinset.State, id content.ID) con
 }
 
 func (r *Replicator) fetchReplica(ctx context.Context, pin pinset.Pin, o share.HoldOptions, m *share.Progress) {
-	ctx, cancel := r.watchProgress(ctx, &o, m)
+	ctx, cancel := r.Copies.watchProgress(ctx, &o, m)
 	defer cancel()
 
-	err := r.holdContent(ctx, pin.ID, o)
+	err := r.Copies.holdContent(ctx, pin.ID, o, r.Log)
 	if err == nil && pin.Kind == pinset.KindDir {
 		err = r.fetchAttrs(ctx, pin, o)
 	}
@@ -86,7 +87,7 @@ func (r *Replicator) fetchReplica(ctx context.Context, pin pinset.Pin, o share.H
 }
 
 // watchProgress makes a download record its progress in m. The returned context ends when the download stalls.
-func (r *Replicator) watchProgress(ctx context.Context, o *share.HoldOptions, m *share.Progress) (context.Context, context.CancelFunc) {
+func (cs *Inventory) watchProgress(ctx context.Context, o *share.HoldOptions, m *share.Progress) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	stall := time.AfterFunc(fetchStall, cancel)
 
@@ -97,7 +98,7 @@ func (r *Replicator) watchProgress(ctx context.Context, o *share.HoldOptions, m 
 			checked = p.Checked
 			stall.Reset(fetchStall)
 		}
-		r.Copies.setProgress(m, p)
+		cs.setProgress(m, p)
 	}
 
 	return ctx, func() {
@@ -107,15 +108,15 @@ func (r *Replicator) watchProgress(ctx context.Context, o *share.HoldOptions, m 
 }
 
 // holdContent downloads a replica, unless the store has it.
-func (r *Replicator) holdContent(ctx context.Context, id content.ID, o share.HoldOptions) error {
-	if r.Copies.Has(id) {
+func (cs *Inventory) holdContent(ctx context.Context, id content.ID, o share.HoldOptions, log *slog.Logger) error {
+	if cs.Has(id) {
 		return nil
 	}
 
 	start := time.Now()
-	_, err := r.Copies.Store.Hold(ctx, id, o)
-	r.Log.Debug("a replica was downloaded", "id", id, "bytes", o.Size, "took", time.Since(start), "err", err)
-	r.Copies.setPartlyDownloaded(id, err != nil)
+	_, err := cs.Store.Hold(ctx, id, o)
+	log.Debug("a replica was downloaded", "id", id, "bytes", o.Size, "took", time.Since(start), "err", err)
+	cs.setPartlyDownloaded(id, err != nil)
 	return err
 }
 
@@ -159,7 +160,7 @@ func (r *Replicator) recordFetchResult(f fetchResult) {
 
 // answerLackOfRoom returns the problem that remains of a download that did not fit.
 func (r *Replicator) answerLackOfRoom(f fetchResult) report.Problem {
-	if r.Problems.Problem(f.id) == "" && r.copying.giveWay() {
+	if r.Problems.Problem(f.id) == "" && r.Reviewer.copying.giveWay() {
 		return ""
 	}
 

@@ -14,31 +14,31 @@ import (
 )
 
 // offerVersions informs the holders that lack one of the given versions, which this member has. It returns false if there are none.
-func (r *Replicator) offerVersions(ctx context.Context, s *survey, versions []report.Version) bool {
+func (r *Reviewer) offerVersions(ctx context.Context, s *survey, versions []report.Version) bool {
 	var takers []pinset.Peer
 	for _, v := range versions {
-		if !s.isCurrent(v) && s.hasCopy(r.Self, v.ID) {
-			takers = append(takers, s.listTakers(v, r.Self)...)
+		if !s.isCurrent(v) && s.hasCopy(r.self, v.ID) {
+			takers = append(takers, s.listTakers(v, r.self)...)
 		}
 	}
 	slices.Sort(takers)
-	askMembers(ctx, r.Member, slices.Compact(takers), wire.Request{Op: wire.OpHolding, Lookup: s.lookup, Offers: true})
+	askMembers(ctx, r.member, slices.Compact(takers), wire.Request{Op: wire.OpHolding, Lookup: s.lookup, Offers: true})
 	return len(takers) > 0
 }
 
 // handOverVersions returns the versions that this member may delete, because the holders have just proved theirs. As with a
 // pin, that is none while the plan has too few holders.
-func (r *Replicator) handOverVersions(ctx context.Context, s *survey, wanted []report.Version) (proved map[content.ID]time.Time, isDone bool) {
+func (r *Reviewer) handOverVersions(ctx context.Context, s *survey, wanted []report.Version) (proved map[content.ID]time.Time, isDone bool) {
 	proved = map[content.ID]time.Time{}
 	isDone = true
-	for _, v := range s.listEarlierAt(r.Self) {
+	for _, v := range s.listEarlierAt(r.self) {
 		isWanted := slices.ContainsFunc(wanted, func(w report.Version) bool { return w.ID == v.ID })
 		lacksCopy := func(holder pinset.Peer) bool { return !s.hasLastingCopy(holder, v) }
 		failsProof := func(holder pinset.Peer) bool {
-			return !hasAllAbilities(ctx, r.Member, holder) || !r.requestVersionProof(ctx, holder, v)
+			return !hasAllAbilities(ctx, r.member, holder) || !r.requestVersionProof(ctx, holder, v)
 		}
 		switch {
-		case s.isAnyHolderOffline(), isWanted && len(s.listTakers(v, r.Self)) > 0:
+		case s.isAnyHolderOffline(), isWanted && len(s.listTakers(v, r.self)) > 0:
 			isDone = false
 		case s.place.Lack != pinset.LackNone, slices.ContainsFunc(s.place.Holders, lacksCopy):
 		case slices.ContainsFunc(s.place.Holders, failsProof):
@@ -50,9 +50,9 @@ func (r *Replicator) handOverVersions(ctx context.Context, s *survey, wanted []r
 	return proved, isDone
 }
 
-func (r *Replicator) requestVersionProof(ctx context.Context, member pinset.Peer, v report.Version) (proved bool) {
+func (r *Reviewer) requestVersionProof(ctx context.Context, member pinset.Peer, v report.Version) (proved bool) {
 	id, err := peer.Decode(string(member))
-	return err == nil && r.Copies.CheckProofs(ctx, id, report.Pin{ID: v.ID, Kind: v.Kind, Size: v.Size}, r.Member.AddrsOf(id)) == nil
+	return err == nil && r.copies.CheckProofs(ctx, id, report.Pin{ID: v.ID, Kind: v.Kind, Size: v.Size}, r.member.AddrsOf(id)) == nil
 }
 
 // move is how far an earlier version has come on its way to the holders of its name. A greater value keeps it here longer.
@@ -71,7 +71,7 @@ func (r *Replicator) judgeMove(lookup string, current pinset.Binding, id content
 		return notMoving
 	}
 	slices.Sort(place.Holders)
-	x, _ := r.reviews.get(lookup)
+	x, _ := r.Reviewer.reviews.get(lookup)
 	isReviewed := x.index == current.Index && slices.Equal(x.holders, place.Holders)
 	_, hasOwnPin := r.View.State.Pin(id)
 	isFinished := isReviewed && x.due.IsZero()
@@ -101,7 +101,7 @@ func (c EarlierCopy) IsNeeded() bool { return c.IsLast || c.IsAwaited }
 
 // ListEarlierCopies returns the earlier versions that a member has, and none if it is offline. The copies of others count only
 // with a proof.
-func (r *Replicator) ListEarlierCopies(ctx context.Context, member pinset.Peer) (list []EarlierCopy, _ error) {
+func (r *Reviewer) ListEarlierCopies(ctx context.Context, member pinset.Peer) (list []EarlierCopy, _ error) {
 	for s := range r.surveyNamesAt(ctx, member) {
 		list = append(list, s.listLastRemains(member)...)
 		for _, v := range slices.DeleteFunc(s.listEarlierAt(member), s.isPinned) {
@@ -113,14 +113,14 @@ func (r *Replicator) ListEarlierCopies(ctx context.Context, member pinset.Peer) 
 }
 
 // OfferEarlierCopies asks the holders to copy the earlier versions of this member, which is leaving. It returns these versions.
-func (r *Replicator) OfferEarlierCopies(ctx context.Context) (list []EarlierCopy, _ error) {
-	for s := range r.surveyNamesAt(ctx, r.Self) {
-		list = append(list, s.listLastRemains(r.Self)...)
-		own := s.listEarlierAt(r.Self)
+func (r *Reviewer) OfferEarlierCopies(ctx context.Context) (list []EarlierCopy, _ error) {
+	for s := range r.surveyNamesAt(ctx, r.self) {
+		list = append(list, s.listLastRemains(r.self)...)
+		own := s.listEarlierAt(r.self)
 		r.offerVersions(ctx, s, own)
 		for _, v := range slices.DeleteFunc(own, s.isPinned) {
 			isLast := len(slices.DeleteFunc(s.listLastingCopies(v), s.isLeaving)) == 0
-			isAwaited := len(s.listTakers(v, r.Self)) > 0 || (isLast && s.isAnyHolderOffline())
+			isAwaited := len(s.listTakers(v, r.self)) > 0 || (isLast && s.isAnyHolderOffline())
 			list = append(list, EarlierCopy{v, isLast, isAwaited})
 		}
 	}
@@ -139,13 +139,13 @@ func (s *survey) listLastRemains(member pinset.Peer) (list []EarlierCopy) {
 }
 
 // surveyNamesAt yields the names of which a member may have earlier versions.
-func (r *Replicator) surveyNamesAt(ctx context.Context, member pinset.Peer) iter.Seq[*survey] {
+func (r *Reviewer) surveyNamesAt(ctx context.Context, member pinset.Peer) iter.Seq[*survey] {
 	return func(yield func(*survey) bool) {
-		state, plan := r.Raft.Plan()
+		state, plan := r.raft.Plan()
 		surveyor := r.newSurveyor(plan)
-		labeled := r.Copies.listLabeledNames(r.Group)
+		labeled := r.copies.listLabeledNames(r.group)
 		for lookup := range state.ReplacedNames() {
-			if r.IsSecondName(lookup) || (member == r.Self && !labeled[lookup]) {
+			if r.isSecondName(lookup) || (member == r.self && !labeled[lookup]) {
 				continue
 			}
 			canAnswer := ctx.Err() == nil && slices.Contains(surveyor.online, member)

@@ -211,10 +211,10 @@ func (r *Replicator) deleteDisplaced(ctx context.Context, l loan, now time.Time)
 
 // displaceVersion deletes a version, which is not copied again until the room has grown further.
 func (r *Replicator) displaceVersion(ctx context.Context, x spareReplica) {
-	before := r.measureRoom()
+	before := r.Copies.measureRoom()
 	r.releaseReplica(ctx, x.id)
-	after := r.measureRoom()
-	r.copying.decline(x.id, declinedVersion{x.lookup, max(after+1, after-before)})
+	after := r.Copies.measureRoom()
+	r.Reviewer.copying.decline(x.id, declinedVersion{x.lookup, max(after+1, after-before)})
 }
 
 // ListDisplacedBy returns the versions that this member deletes, or has deleted, for a replica. isOpen is true if it is about to

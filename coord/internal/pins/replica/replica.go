@@ -101,6 +101,7 @@ type Replicator struct {
 	Problems  *Problems
 	Scrubber  *Scrubber
 	Volunteer *Volunteer
+	Reviewer  *Reviewer
 
 	wake    signal // a step is needed
 	fetches sync.WaitGroup
@@ -121,10 +122,7 @@ type Replicator struct {
 	loans     storedList[loan]
 	displaced storedList[displacement]
 
-	reviews    reviews
-	copying    versionCopies
-	hasJudged  atomic.Bool // see HasJudged
-	awaitsPins atomic.Bool // a pin is to be downloaded, so earlier versions wait
+	hasJudged atomic.Bool // see HasJudged
 
 	mu       sync.Mutex
 	awaiting map[content.ID]bool // guarded by mu: see awaitsSuccessor
@@ -155,8 +153,6 @@ func Open(ctx context.Context, c Config) *Replicator {
 		active:   map[content.ID]context.CancelFunc{},
 		attrs:    knownAttrs{stored: map[content.ID][]content.ID{}},
 		unpinned: map[content.ID]ending{},
-		reviews:  reviews{wake: make(chan struct{}, 1), offered: map[string]bool{}},
-		copying:  versionCopies{attrsTries: map[content.ID]int{}, declined: map[content.ID]declinedVersion{}},
 	}
 	r.loans.open(c, loansName)
 	r.displaced.open(c, displacedName)
@@ -170,6 +166,7 @@ func Open(ctx context.Context, c Config) *Replicator {
 	r.Problems = newProblems()
 	r.Scrubber = newScrubber(c, r.Labels, r.Problems, r.wake)
 	r.Volunteer = newVolunteer(c, r.Problems, r.wake)
+	r.Reviewer = newReviewer(c, r.Labels, r.Deletions)
 	return r
 }
 
@@ -183,7 +180,7 @@ func (r *Replicator) Run(ctx context.Context) error {
 	tasks.Go(func() error { return r.Scrubber.watchForDamagedReplicas(ctx) })
 	tasks.Go(func() error { return r.prover.keepRequestingProofs(ctx) })
 	tasks.Go(func() error { return r.prover.requestQueuedProofs(ctx) })
-	tasks.Go(func() error { return r.keepReviewing(ctx) })
+	tasks.Go(func() error { return r.Reviewer.keepReviewing(ctx) })
 	tasks.Go(func() error { return r.Volunteer.keepStandingIn(ctx) })
 	return tasks.Wait()
 }
@@ -288,10 +285,7 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 	r.Reporter.reportChangesToLeader(ctx, r.Raft.Leader(), d, now)
 	r.Scrubber.setRepairQueue(append(d.repair, r.listDamagedVersions(have)...))
 
-	r.awaitsPins.Store(r.Problems.isAnyUntried(d.missing))
-	if !r.awaitsPins.Load() {
-		chans.TrySend(r.reviews.wake, struct{}{})
-	}
+	r.Reviewer.setAwaitsPins(r.Problems.isAnyUntried(d.missing))
 	r.Reporter.noteLeader(r.Raft.Leader())
 
 	differences := len(d.missing) + len(d.gone) + len(d.stored) + len(d.spare) + len(d.repair)
@@ -314,7 +308,7 @@ func (r *Replicator) cancelUnplannedDownloads(d storeDiff, withoutAttrs []conten
 // AddDiskState sets the fields of x that say why there is no room for a pin. free is in bytes. A new version of a
 // directory needs only what it adds, and that is unknown until its download is tried.
 func (r *Replicator) AddDiskState(x *report.Holding, state *pinset.State, pin pinset.Pin, free int64) {
-	if pin.Kind == pinset.KindDir && !r.findPreviousVersion(state, pin.ID).IsZero() {
+	if pin.Kind == pinset.KindDir && !r.Copies.findPreviousVersion(state, pin.ID).IsZero() {
 		pin.Size = 0
 	}
 	MarkIfDiskFull(x, pin.Size, free)

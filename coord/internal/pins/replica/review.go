@@ -2,11 +2,15 @@ package replica
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/state/pinset"
+	"github.com/p2pshare/p2pshare/coord/internal/state/raftnode"
+	"github.com/p2pshare/p2pshare/coord/internal/state/record"
 	"github.com/p2pshare/p2pshare/node/kit/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -28,6 +32,44 @@ const (
 	missedRetriesMax = 3
 )
 
+// Reviewer moves earlier versions to the holders of their names. It owns the reviews, and the downloads of versions. It deletes no
+// complete replica, but records which ones the holders have proved.
+type Reviewer struct {
+	group        record.GroupID
+	self         pinset.Peer
+	raft         *raftnode.Node
+	copies       *Inventory
+	member       Member
+	scrub        time.Duration // see Config.Scrub
+	regret       time.Duration // see Config.Regret
+	isSecondName func(string) bool
+	log          *slog.Logger
+	labels       *Labels
+	deletions    *Deletions
+
+	reviews    reviews
+	copying    versionCopies
+	awaitsPins atomic.Bool // a pin is to be downloaded, so earlier versions wait
+}
+
+func newReviewer(c Config, labels *Labels, deletions *Deletions) *Reviewer {
+	return &Reviewer{
+		group:        c.Group,
+		self:         c.Self,
+		raft:         c.Raft,
+		copies:       c.Copies,
+		member:       c.Member,
+		scrub:        c.Scrub,
+		regret:       c.Regret,
+		isSecondName: c.IsSecondName,
+		log:          c.Log,
+		labels:       labels,
+		deletions:    deletions,
+		reviews:      reviews{wake: newSignal(), offered: map[string]bool{}},
+		copying:      versionCopies{attrsTries: map[content.ID]int{}, declined: map[content.ID]declinedVersion{}},
+	}
+}
+
 // A review is this member's progress with the earlier versions of one name.
 type review struct {
 	index   uint64        // log index of the current version
@@ -41,7 +83,7 @@ type review struct {
 
 // reviews has the names whose earlier versions this member has, or should have.
 type reviews struct {
-	wake chan struct{} // capacity 1
+	wake signal
 
 	// Only used by keepReviewing:
 	index   uint64 // of the state from which byName was made; 0: make it again
@@ -78,7 +120,7 @@ func (rs *reviews) takeDue(now time.Time) (lookups []string) {
 }
 
 // ReviewSoon makes this member look for earlier versions of a name that it lacks.
-func (r *Replicator) ReviewSoon(lookup string) {
+func (r *Reviewer) ReviewSoon(lookup string) {
 	r.reviews.mu.Lock()
 	defer r.reviews.mu.Unlock()
 	if _, found := r.reviews.byName[lookup]; found {
@@ -86,19 +128,29 @@ func (r *Replicator) ReviewSoon(lookup string) {
 	}
 }
 
+// setAwaitsPins records whether a pin is to be downloaded. If not, it wakes keepReviewing.
+func (r *Reviewer) setAwaitsPins(awaits bool) {
+	r.awaitsPins.Store(awaits)
+	if !awaits {
+		r.reviews.wake.send()
+	}
+}
+
 // keepReviewing is woken by each step of reconcileStore that has no pin to download.
-func (r *Replicator) keepReviewing(ctx context.Context) error {
+func (r *Reviewer) keepReviewing(ctx context.Context) error {
 	for chans.Await(ctx, r.reviews.wake) == nil {
-		if !isUpToDate(r.Raft) {
+		if !isUpToDate(r.raft) {
 			r.reviews.index, r.reviews.members = 0, nil // others may have missed this member, so it reviews all names afterwards
 			continue
 		}
-		_, plan := r.Raft.Plan()
+
+		_, plan := r.raft.Plan()
 		begun := time.Now()
 		r.scheduleReviews(plan, begun)
 		r.reconsiderDeclined()
 		due := r.reviews.takeDue(begun)
 		pause := min(idlePauseFactor*time.Since(begun), time.Minute)
+
 		if len(due) > 0 {
 			r.reviewNames(ctx, plan, due)
 			pause = max(pause, ReplicateEvery)
@@ -109,24 +161,27 @@ func (r *Replicator) keepReviewing(ctx context.Context) error {
 }
 
 // scheduleReviews begins a review for each name whose situation has changed.
-func (r *Replicator) scheduleReviews(plan *pinset.Plan, now time.Time) {
+func (r *Reviewer) scheduleReviews(plan *pinset.Plan, now time.Time) {
 	state := plan.State()
 	rs := &r.reviews
 	if state.Index() == rs.index {
 		return
 	}
+
 	members := state.Members()
 	areMembersSame := slices.EqualFunc(members, rs.members, storesAlike)
 	rs.index = state.Index()
 	rs.members = members
-	labeled := sync.OnceValue(func() map[string]bool { return r.Copies.listLabeledNames(r.Group) })
+
+	labeled := sync.OnceValue(func() map[string]bool { return r.copies.listLabeledNames(r.group) })
 	next := map[string]review{}
 	for lookup, current := range state.ReplacedNames() {
 		place, _ := plan.Place(current.ID)
-		isHolder := slices.Contains(place.Holders, r.Self)
-		if r.IsSecondName(lookup) || (!isHolder && !labeled()[lookup]) {
+		isHolder := slices.Contains(place.Holders, r.self)
+		if r.isSecondName(lookup) || (!isHolder && !labeled()[lookup]) {
 			continue
 		}
+
 		slices.Sort(place.Holders)
 		x, _ := rs.get(lookup)
 		if isHolder && x.index != current.Index && r.hasVersionsSince(state.History(lookup), x.index) {
@@ -138,6 +193,7 @@ func (r *Replicator) scheduleReviews(plan *pinset.Plan, now time.Time) {
 		}
 		next[lookup] = x
 	}
+
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	rs.byName = next
@@ -148,9 +204,9 @@ func storesAlike(a, b pinset.Member) bool {
 }
 
 // hasVersionsSince reports whether this member has the version of a log index, and all that were replaced after it.
-func (r *Replicator) hasVersionsSince(history []pinset.Binding, index uint64) bool {
+func (r *Reviewer) hasVersionsSince(history []pinset.Binding, index uint64) bool {
 	for _, b := range history[1:] {
-		if !r.Copies.Has(b.ID) {
+		if !r.copies.Has(b.ID) {
 			return false
 		}
 		if b.Index == index {
@@ -160,7 +216,7 @@ func (r *Replicator) hasVersionsSince(history []pinset.Binding, index uint64) bo
 	return false
 }
 
-func (r *Replicator) reviewNames(ctx context.Context, plan *pinset.Plan, lookups []string) {
+func (r *Reviewer) reviewNames(ctx context.Context, plan *pinset.Plan, lookups []string) {
 	surveyor := r.newSurveyor(plan)
 	for _, lookup := range lookups {
 		if ctx.Err() != nil {
@@ -170,20 +226,20 @@ func (r *Replicator) reviewNames(ctx context.Context, plan *pinset.Plan, lookups
 		isDone := r.actOnSurvey(ctx, surveyor.surveyName(ctx, lookup), &x)
 		x.due = time.Time{}
 		if !isDone || (surveyor.hasMissedMember && x.attempts < missedRetriesMax) {
-			x.due = time.Now().Add(doubleDelay(reviewRetry, x.attempts, r.Scrub))
+			x.due = time.Now().Add(doubleDelay(reviewRetry, x.attempts, r.scrub))
 			x.attempts++
 		}
 		r.reviews.put(lookup, x)
 	}
 }
 
-func (r *Replicator) actOnSurvey(ctx context.Context, s *survey, x *review) (isDone bool) {
-	r.Deletions.learnOfDeletedFirst(s, r.Self)
-	wanted := s.listWanted(r.Deletions.IsFirstDeleted(s.lookup, s.history), r.Regret, time.Now())
+func (r *Reviewer) actOnSurvey(ctx context.Context, s *survey, x *review) (isDone bool) {
+	r.deletions.learnOfDeletedFirst(s, r.self)
+	wanted := s.listWanted(r.deletions.IsFirstDeleted(s.lookup, s.history), r.regret, time.Now())
 	if !x.hasOffered {
 		x.hasOffered = r.offerVersions(ctx, s, wanted)
 	}
-	if slices.Contains(s.place.Holders, r.Self) {
+	if slices.Contains(s.place.Holders, r.self) {
 		return r.copyVersions(ctx, s, wanted)
 	}
 	x.handedOver, isDone = r.handOverVersions(ctx, s, wanted)

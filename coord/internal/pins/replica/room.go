@@ -35,8 +35,8 @@ type roomRequest struct {
 func chooseDiskReserve(quota int64) int64 { return min(diskReserveMax, max(DiskLeast, quota/4)) }
 
 // measureRoom returns how many more bytes earlier versions may take. It is negative if they take too many.
-func (r *Replicator) measureRoom() int64 {
-	u := r.Copies.Store.Usage()
+func (cs *Inventory) measureRoom() int64 {
+	u := cs.Store.Usage()
 	if u.Free < 0 {
 		return u.Quota - u.Used
 	}

@@ -33,10 +33,10 @@ type surveyor struct {
 	hasMissedMember bool
 }
 
-func (r *Replicator) newSurveyor(plan *pinset.Plan) *surveyor {
-	s := &surveyor{member: r.Member, plan: plan}
+func (r *Reviewer) newSurveyor(plan *pinset.Plan) *surveyor {
+	s := &surveyor{member: r.member, plan: plan}
 	for _, m := range plan.State().Members() {
-		if m.Peer == r.Self || (m.Capacity > 0 && !m.Away) {
+		if m.Peer == r.self || (m.Capacity > 0 && !m.Away) {
 			s.online = append(s.online, m.Peer)
 		}
 	}
