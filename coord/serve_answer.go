@@ -334,7 +334,7 @@ func (g server) answerStatus(n *raftnode.Node, origin requestOrigin) (wire.Answe
 	if r := g.replicator.Load(); r != nil {
 		st.DiskBroken = !st.DiskAway && r.Problems.HasProblem(report.ProblemDisk)
 		state := n.FSM.Clone()
-		st.Displaced = r.ListDisplacingNames(state)
+		st.Displaced = r.Room.ListDisplacingNames(state)
 		st.Damaged = r.Labels.ListDamagedNames(state)
 	}
 	if l := n.Leader(); l != "" {

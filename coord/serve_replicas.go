@@ -46,7 +46,7 @@ func (g server) answerReplicaQuery(n *raftnode.Node, origin requestOrigin, r wir
 		a.Deleted = q.replicator.Deletions.ListDeleted(r.Lookup)
 		a.FirstDeleted = q.replicator.Deletions.IsFirstDeleted(r.Lookup, q.state.History(r.Lookup))
 		current, _ := q.state.Resolve(r.Lookup)
-		a.Displaced, a.MakingRoom = q.replicator.ListDisplacedBy(current.ID)
+		a.Displaced, a.MakingRoom = q.replicator.Room.ListDisplacedBy(current.ID)
 	}
 	if _, isMember := q.state.Member(origin.peer); q.replicator != nil && r.Offers && isMember {
 		q.replicator.Reviewer.ReviewSoon(r.Lookup)

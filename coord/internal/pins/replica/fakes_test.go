@@ -4,8 +4,10 @@ import (
 	"context"
 	"log/slog"
 	"testing"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/coord/internal/state/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -82,4 +84,37 @@ func newTestConfig(t *testing.T, replicas ...share.Held) (Config, *memoryStore) 
 		IsSecondName: func(string) bool { return false },
 		Log:          log,
 	}, store
+}
+
+// noon is the time of all commands of newTestView.
+var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+
+// newTestView returns a group in which the name "film" has had these contents of 40 bytes. The zero ID unpins it.
+func newTestView(t *testing.T, versions ...content.ID) View {
+	t.Helper()
+	header := func(seq int) pinset.Header {
+		return pinset.Header{Client: pinset.Client{1}, Seq: uint64(seq), By: "ann", At: noon.UnixMilli()}
+	}
+
+	commands := []pinset.Command{&pinset.Found{Header: header(1), Group: pinset.Digest{1}, Name: "office", Recovery: pinset.Key{1}}}
+	for _, id := range versions {
+		h := header(len(commands) + 1)
+		if id.IsZero() {
+			commands = append(commands, &pinset.Unpin{Header: h, Lookup: "film", Expect: pinset.ExpectAny})
+			continue
+		}
+		commands = append(commands, &pinset.SetPin{Header: h, Name: "film", Lookup: "film", ID: id, Kind: pinset.KindFile, Size: 40, Replicas: 1, Expect: pinset.ExpectAny})
+	}
+
+	state := pinset.New()
+	for i, c := range commands {
+		frame, err := pinset.EncodeCommand(c)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if r, err := state.Apply(uint64(i+1), frame); err != nil || r.Code != pinset.OK {
+			t.Fatalf("command %d: %+v, %v", i, r, err)
+		}
+	}
+	return View{State: state, Plan: pinset.NewPlan(state)}
 }

@@ -46,7 +46,7 @@ func (r *Replicator) startFetches(ctx context.Context) {
 			Adopt:        r.Member.Adopts() || r.Copies.isAdoptionPending(id),
 			Previous:     r.Copies.findPreviousVersion(r.View.State, id),
 			InBackground: isRepair(pin),
-			Overdraft:    r.chooseOverdraft(id),
+			Overdraft:    r.Room.chooseOverdraft(id),
 		}
 
 		fetchCtx, cancel := context.WithCancel(ctx)
@@ -54,6 +54,9 @@ func (r *Replicator) startFetches(ctx context.Context) {
 		r.fetches.Go(func() { r.fetchReplica(fetchCtx, pin, o, m) })
 	}
 }
+
+// isDownloading reports whether the download of a pin has started, and its result was not recorded yet.
+func (r *Replicator) isDownloading(id content.ID) bool { return r.active[id] != nil }
 
 // isRepair reports whether a pin has reached another member before. Until then, the user who pinned it may be waiting.
 func isRepair(pin pinset.Pin) bool {
@@ -166,7 +169,7 @@ func (r *Replicator) answerLackOfRoom(f fetchResult) report.Problem {
 
 	usage := r.Copies.Store.Usage()
 	now := refusal{isDiskFull: !errors.Is(f.err, share.ErrOverQuota)}
-	now.state = storeState{usage.Used, usage.Quota, r.Copies.countLent(), r.View.State.Index(), len(r.spare), r.countSpareFirsts()}
+	now.state = storeState{usage.Used, usage.Quota, r.Copies.countLent(), r.View.State.Index(), r.Room.countSpare(), r.Room.countSpareFirsts()}
 	last := r.Problems.findRefusal(f.id)
 	if last.state == now.state && last.isDiskFull == now.isDiskFull {
 		return report.ProblemRoom
@@ -180,11 +183,11 @@ func (r *Replicator) answerLackOfRoom(f fetchResult) report.Problem {
 		r.Volunteer.declinePin(pin)
 	case r.Copies.requestRoom(missing, time.Now()):
 		return ""
-	case mayBorrow && r.lendRoom(f.id, missing):
+	case mayBorrow && r.Room.lendRoom(r.View, f.id, missing):
 		delete(r.retries.tries, f.id)
 		return ""
 	default:
-		now.taker = r.findRoomTaker(missing)
+		now.taker = r.Room.findRoomTaker(missing)
 	}
 
 	r.Problems.setRefusal(f.id, now)

@@ -46,35 +46,35 @@ type displacement struct {
 
 func (d displacement) isOld() bool { return time.Since(d.At) >= displacedReportedFor }
 
-func (r *Replicator) findLoan(id content.ID) (_ loan, found bool) {
+func (r *Room) findLoan(id content.ID) (_ loan, found bool) {
 	for _, l := range r.loans.find(func(l loan) bool { return l.ID == id }) {
 		return l, true
 	}
 	return loan{}, false
 }
 
-func (r *Replicator) listLoans() []loan { return r.loans.find(func(loan) bool { return true }) }
+func (r *Room) listLoans() []loan { return r.loans.find(func(loan) bool { return true }) }
 
-func (r *Replicator) putLoan(l loan) {
+func (r *Room) putLoan(l loan) {
 	r.loans.add(l, func(old loan) bool { return old.ID == l.ID })
 	r.countLoans()
 }
 
-func (r *Replicator) endLoan(id content.ID) {
+func (r *Room) endLoan(id content.ID) {
 	r.loans.remove(func(l loan) bool { return l.ID == id })
 	r.countLoans()
 }
 
 // countLoans tells the other groups of this peer how much this one has lent.
-func (r *Replicator) countLoans() {
+func (r *Room) countLoans() {
 	var bytes int64
 	for _, l := range r.listLoans() {
 		bytes += l.Bytes
 	}
 
-	r.Copies.mu.Lock()
-	defer r.Copies.mu.Unlock()
-	r.Copies.lent[r.Group] = bytes
+	r.copies.mu.Lock()
+	defer r.copies.mu.Unlock()
+	r.copies.lent[r.group] = bytes
 }
 
 func (cs *Inventory) countLent() (bytes int64) {
@@ -87,12 +87,12 @@ func (cs *Inventory) countLent() (bytes int64) {
 }
 
 // countBorrowedByOthers returns by how many bytes the loans of other replicas have raised the store above its quota.
-func (r *Replicator) countBorrowedByOthers(own loan) int64 {
-	return max(0, min(r.Copies.countLent()-own.Bytes, r.Copies.Store.Usage().Excess()))
+func (r *Room) countBorrowedByOthers(own loan) int64 {
+	return max(0, min(r.copies.countLent()-own.Bytes, r.copies.Store.Usage().Excess()))
 }
 
 // chooseOverdraft returns by how many bytes a download may exceed the quota.
-func (r *Replicator) chooseOverdraft(id content.ID) int64 {
+func (r *Room) chooseOverdraft(id content.ID) int64 {
 	own, found := r.findLoan(id)
 	if !found {
 		return 0
@@ -102,17 +102,17 @@ func (r *Replicator) chooseOverdraft(id content.ID) int64 {
 
 // lendRoom is called when the download of a pin lacks some bytes of the quota. It returns false if the pin would not fit even
 // without the versions that it may displace.
-func (r *Replicator) lendRoom(id content.ID, missing int64) (isLent bool) {
+func (r *Room) lendRoom(view View, id content.ID, missing int64) (isLent bool) {
 	own, _ := r.findLoan(id)
 	l := loan{ID: id, Bytes: max(1, missing-r.countBorrowedByOthers(own))}
-	for lookup := range r.View.State.NamesOf(id) {
+	for lookup := range view.State.NamesOf(id) {
 		l.Lookups = append(l.Lookups, lookup)
 	}
 
-	usage := r.Copies.Store.Usage()
+	usage := r.copies.Store.Usage()
 	tolerance := 2 * chooseAttrsOverdraft(usage.Quota) // also for the listing of a directory that has not fitted
-	isCapacityLowered := usage.Excess()-r.Copies.countLent() > tolerance
-	if isCapacityLowered || r.Copies.measureSpace(r.listDisplaceable(l)).countAll() < l.Bytes {
+	isCapacityLowered := usage.Excess()-r.copies.countLent() > tolerance
+	if isCapacityLowered || r.copies.measureSpace(r.listDisplaceable(l)).countAll() < l.Bytes {
 		r.endLoan(id)
 		return false
 	}
@@ -122,34 +122,34 @@ func (r *Replicator) lendRoom(id content.ID, missing int64) (isLent bool) {
 }
 
 // listDisplaceable returns the replicas that may repay a loan, those first that should go first.
-func (r *Replicator) listDisplaceable(l loan) (ids []content.ID) {
+func (r *Room) listDisplaceable(l loan) (ids []content.ID) {
 	for _, x := range r.spare {
 		isOwnVersion := slices.Contains(l.Lookups, x.lookup) && !x.isFirst && !x.isShared
-		if x.id != l.ID && (x.isUnpinned || isOwnVersion) && r.Copies.Has(x.id) {
+		if x.id != l.ID && (x.isUnpinned || isOwnVersion) && r.copies.Has(x.id) {
 			ids = append(ids, x.id)
 		}
 	}
 	return ids
 }
 
-// isDue reports whether the replica of a loan is complete, and has displaced nothing yet.
-func (r *Replicator) isDue(l loan) bool { return len(l.Chosen) == 0 && r.Copies.Has(l.ID) }
+// isLoanDue reports whether the replica of a loan is complete, and has displaced nothing yet.
+func (r *Room) isLoanDue(l loan) bool { return len(l.Chosen) == 0 && r.copies.Has(l.ID) }
 
-func (r *Replicator) isAnyLoanDue() bool { return slices.ContainsFunc(r.listLoans(), r.isDue) }
+func (r *Room) isAnyLoanDue() bool { return slices.ContainsFunc(r.listLoans(), r.isLoanDue) }
 
 // repayLoans deletes what the complete replicas displace.
-func (r *Replicator) repayLoans(ctx context.Context, now time.Time) {
+func (r *Room) repayLoans(ctx context.Context, view View, isDownloading func(content.ID) bool, now time.Time) {
 	for _, l := range slices.Backward(r.listLoans()) {
-		isAwaited := !r.Copies.Has(l.ID) && r.View.isPinned(l.ID)
-		if isAwaited || r.active[l.ID] != nil {
+		isAwaited := !r.copies.Has(l.ID) && view.isPinned(l.ID)
+		if isAwaited || isDownloading(l.ID) {
 			continue
 		}
 
 		before := len(l.Chosen)
-		if r.isDue(l) {
-			l.Chosen = r.chooseDisplaced(l)
+		if r.isLoanDue(l) {
+			l.Chosen = r.chooseDisplaced(view, l)
 		}
-		l.Chosen = r.deleteDisplaced(ctx, l, now)
+		l.Chosen = r.deleteDisplaced(ctx, view, l, now)
 
 		switch len(l.Chosen) {
 		case 0:
@@ -162,17 +162,17 @@ func (r *Replicator) repayLoans(ctx context.Context, now time.Time) {
 }
 
 // chooseDisplaced chooses nothing if the user has made room meanwhile.
-func (r *Replicator) chooseDisplaced(l loan) (chosen []pinset.Binding) {
-	needed := min(l.Bytes, r.Copies.Store.Usage().Excess())
+func (r *Room) chooseDisplaced(view View, l loan) (chosen []pinset.Binding) {
+	needed := min(l.Bytes, r.copies.Store.Usage().Excess())
 	if needed <= 0 {
 		return nil
 	}
 
 	candidates := r.listDisplaceable(l)
-	for _, id := range r.Copies.measureSpace(candidates).chooseToFree(needed, candidates) {
+	for _, id := range r.copies.measureSpace(candidates).chooseToFree(needed, candidates) {
 		x, _ := r.findSpare(id)
 		x.binding.ID = id // a content without a name has no binding
-		for _, label := range r.Labels.findLabels(r.View.State, id) {
+		for _, label := range r.labels.findLabels(view.State, id) {
 			if label.Lookup == x.lookup {
 				x.binding.At = min(x.binding.At, label.At) // a list of versions always has the first date of a content
 			}
@@ -182,7 +182,7 @@ func (r *Replicator) chooseDisplaced(l loan) (chosen []pinset.Binding) {
 	return chosen
 }
 
-func (r *Replicator) findSpare(id content.ID) (_ spareReplica, found bool) {
+func (r *Room) findSpare(id content.ID) (_ spareReplica, found bool) {
 	i := slices.IndexFunc(r.spare, func(x spareReplica) bool { return x.id == id })
 	if i < 0 {
 		return spareReplica{}, false
@@ -191,8 +191,8 @@ func (r *Replicator) findSpare(id content.ID) (_ spareReplica, found bool) {
 }
 
 // deleteDisplaced returns those of the chosen versions that have to wait until the current one is safe.
-func (r *Replicator) deleteDisplaced(ctx context.Context, l loan, now time.Time) (waiting []pinset.Binding) {
-	self, _ := r.View.State.Member(r.Self)
+func (r *Room) deleteDisplaced(ctx context.Context, view View, l loan, now time.Time) (waiting []pinset.Binding) {
+	self, _ := view.State.Member(r.self)
 	for _, v := range l.Chosen {
 		x, isSpare := r.findSpare(v.ID)
 		switch {
@@ -200,7 +200,7 @@ func (r *Replicator) deleteDisplaced(ctx context.Context, l loan, now time.Time)
 		case x.fate == lastComplete:
 			waiting = append(waiting, v)
 		case x.isUnpinned:
-			r.releaseReplica(ctx, v.ID)
+			r.remover.releaseReplica(ctx, v.ID)
 		default:
 			r.displaced.add(displacement{Version: v, For: l.ID, At: now, Capacity: self.Capacity}, displacement.isOld)
 			r.displaceVersion(ctx, x)
@@ -210,16 +210,16 @@ func (r *Replicator) deleteDisplaced(ctx context.Context, l loan, now time.Time)
 }
 
 // displaceVersion deletes a version, which is not copied again until the room has grown further.
-func (r *Replicator) displaceVersion(ctx context.Context, x spareReplica) {
-	before := r.Copies.measureRoom()
-	r.releaseReplica(ctx, x.id)
-	after := r.Copies.measureRoom()
-	r.Reviewer.copying.decline(x.id, declinedVersion{x.lookup, max(after+1, after-before)})
+func (r *Room) displaceVersion(ctx context.Context, x spareReplica) {
+	before := r.copies.measureRoom()
+	r.remover.releaseReplica(ctx, x.id)
+	after := r.copies.measureRoom()
+	r.declineVersion(x.id, declinedVersion{x.lookup, max(after+1, after-before)})
 }
 
 // ListDisplacedBy returns the versions that this member deletes, or has deleted, for a replica. isOpen is true if it is about to
 // choose some.
-func (r *Replicator) ListDisplacedBy(id content.ID) (list []report.Displaced, isOpen bool) {
+func (r *Room) ListDisplacedBy(id content.ID) (list []report.Displaced, isOpen bool) {
 	l, hasLoan := r.findLoan(id) // first, because a loan ends after its displacements are recorded
 	versions := slices.Clone(l.Chosen)
 	for _, d := range r.displaced.find(func(d displacement) bool { return d.For == id }) {
@@ -231,17 +231,17 @@ func (r *Replicator) ListDisplacedBy(id content.ID) (list []report.Displaced, is
 	for _, v := range versions {
 		list = append(list, report.Displaced{Date: time.UnixMilli(v.At).UTC(), ID: v.ID})
 	}
-	return list, hasLoan && r.isDue(l)
+	return list, hasLoan && r.isLoanDue(l)
 }
 
-func (r *Replicator) isCopiedAgain(d displacement) bool {
+func (r *Room) isCopiedAgain(d displacement) bool {
 	_, isBeingDeleted := r.findLoan(d.For)
-	return r.Copies.Has(d.Version.ID) && !isBeingDeleted
+	return r.copies.Has(d.Version.ID) && !isBeingDeleted
 }
 
 // ListDisplacingNames returns some pinned names that have lately lost a version on this member. A greater capacity ends that report.
-func (r *Replicator) ListDisplacingNames(state *pinset.State) (names []string) {
-	self, _ := state.Member(r.Self)
+func (r *Room) ListDisplacingNames(state *pinset.State) (names []string) {
+	self, _ := state.Member(r.self)
 	isRecent := func(d displacement) bool {
 		return !d.isOld() && self.Capacity <= d.Capacity
 	}

@@ -2,11 +2,13 @@ package replica
 
 import (
 	"context"
+	"log/slog"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/state/pinset"
+	"github.com/p2pshare/p2pshare/coord/internal/state/record"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -55,16 +57,16 @@ func (r *Replicator) deleteUnneededReplicas(ctx context.Context, ids []content.I
 		return
 	}
 	defer r.hasJudged.Store(true)
-	hasNothingToJudge := len(ids) == 0 && !r.Discards.hasDiscardRequests() && len(r.listLoans()) == 0
+	hasNothingToJudge := len(ids) == 0 && !r.Discards.hasDiscardRequests() && len(r.Room.listLoans()) == 0
 	if hasNothingToJudge || r.Copies.IsUnmounted() {
 		r.Copies.setExpendable(r.Group, nil)
-		r.spare = nil
+		r.Room.clearSpare()
 		r.pinnedVersions = 0
 		return
 	}
 
 	isCountChanged := len(ids) != len(r.unpinned)+r.pinnedVersions
-	hasNews := isCountChanged || len(r.queue) > 0 || r.Discards.hasDiscardRequests() || r.Copies.isRoomRequested(now) || r.isAnyLoanDue()
+	hasNews := isCountChanged || len(r.queue) > 0 || r.Discards.hasDiscardRequests() || r.Copies.isRoomRequested(now) || r.Room.isAnyLoanDue()
 	if !hasNews && now.Sub(r.released) < releaseAgain {
 		return // all of them stay for a while, so do not check the disk in each step
 	}
@@ -76,7 +78,7 @@ func (r *Replicator) deleteUnneededReplicas(ctx context.Context, ids []content.I
 	maps.Copy(fates, pinnedFates)
 	r.pinnedVersions = len(pinnedFates)
 
-	r.spare = nil
+	r.Room.clearSpare()
 	awaiting := map[content.ID]bool{}
 	for _, id := range ids {
 		if ctx.Err() != nil {
@@ -93,18 +95,16 @@ func (r *Replicator) deleteUnneededReplicas(ctx context.Context, ids []content.I
 		switch {
 		case (v == stays && !mayMakeRoom) || r.Member.WantedElsewhere(id):
 		case v == goesNow:
-			r.releaseReplica(ctx, id)
+			r.remover.releaseReplica(ctx, id)
 		case !r.Copies.IsForOthers(id, r.Group): // otherwise its release frees nothing
-			r.spare = append(r.spare, spareReplica{id, f, v == staysIfRoom})
+			r.Room.addSpare(spareReplica{id, f, v == staysIfRoom})
 		}
 	}
 	r.setAwaitingSuccessor(awaiting)
 	r.Discards.forgetDiscards(now)
 
 	r.Member.SettleQuota() // entrusted versions do not count against the capacity
-	sortSpare(r.spare)
-	r.repayLoans(ctx, now)
-	r.makeRequestedRoom(ctx, now)
+	r.Room.makeRoom(ctx, r.View, r.isDownloading, now)
 }
 
 // HasJudged reports whether this member has looked for unpinned replicas since it started. Only then does it know which
@@ -166,16 +166,28 @@ func (r *Replicator) judgeMovedReplica(id content.ID, f replicaFate, now time.Ti
 	return goesNow
 }
 
+// remover carries out the deletions that the rules above and those of Room allow. It has no state.
+type remover struct {
+	group       record.GroupID
+	copies      *Inventory
+	log         *slog.Logger
+	forgetProof func(content.ID)
+}
+
+func newRemover(c Config, forgetProof func(content.ID)) *remover {
+	return &remover{group: c.Group, copies: c.Copies, log: c.Log, forgetProof: forgetProof}
+}
+
 // releaseReplica deletes a replica, unless it is also kept for another group.
-func (r *Replicator) releaseReplica(ctx context.Context, id content.ID) {
-	if r.Copies.IsForOthers(id, r.Group) {
-		if err := r.Copies.unmarkKeptForGroup(id, r.Group); err != nil {
-			r.Log.Warn("recording that a replica is no longer needed failed", "id", id, "err", err)
+func (rm *remover) releaseReplica(ctx context.Context, id content.ID) {
+	if rm.copies.IsForOthers(id, rm.group) {
+		if err := rm.copies.unmarkKeptForGroup(id, rm.group); err != nil {
+			rm.log.Warn("recording that a replica is no longer needed failed", "id", id, "err", err)
 		}
 		return
 	}
-	r.Copies.Drop(ctx, id)
-	r.prover.forgetProof(id)
+	rm.copies.Drop(ctx, id)
+	rm.forgetProof(id)
 }
 
 // estimateUnpinTime returns the time at which content was unpinned or replaced. Normally this is now, because this member

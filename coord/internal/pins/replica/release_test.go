@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/p2pshare/p2pshare/coord/internal/state/pinset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -12,26 +11,9 @@ import (
 // A member that was off finds out how long ago a content was unpinned, but does not trust the clocks completely.
 func TestTimeOfUnpinIsKnownAfterStart(t *testing.T) {
 	film := content.ID{1}
-	state := pinset.New()
-	noon := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
-	header := func(seq uint64) pinset.Header {
-		return pinset.Header{Client: pinset.Client{1}, Seq: seq, By: "ann", At: noon.UnixMilli()}
-	}
-	for i, c := range []pinset.Command{
-		&pinset.Found{Header: header(1), Group: pinset.Digest{1}, Name: "office", Recovery: pinset.Key{1}},
-		&pinset.SetPin{Header: header(2), Name: "film", Lookup: "film", ID: film, Kind: pinset.KindFile, Size: 1, Replicas: 1, Expect: pinset.ExpectAny},
-		&pinset.Unpin{Header: header(3), Lookup: "film", Expect: pinset.ExpectAny},
-	} {
-		frame, err := pinset.EncodeCommand(c)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if r, err := state.Apply(uint64(i+1), frame); err != nil || r.Code != pinset.OK {
-			t.Fatalf("command %d: %+v, %v", i, r, err)
-		}
-	}
+	view := newTestView(t, film, content.ID{})
 	copies := &Inventory{have: map[content.ID]share.Held{film: {ID: film}}, purposes: map[content.ID][]Purpose{film: {{Name: "office/film"}}}}
-	r := &Replicator{Config: Config{Regret: RegretFor, Copies: copies, IsSecondName: func(string) bool { return false }}, View: View{State: state}}
+	r := &Replicator{Config: Config{Regret: RegretFor, Copies: copies, IsSecondName: func(string) bool { return false }}, View: view}
 	r.Labels = &Labels{copies: copies}
 	r.Deletions = &Deletions{}
 	r.Discards = newDiscards(copies, newSignal())

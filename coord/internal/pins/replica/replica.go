@@ -102,6 +102,8 @@ type Replicator struct {
 	Scrubber  *Scrubber
 	Volunteer *Volunteer
 	Reviewer  *Reviewer
+	remover   *remover
+	Room      *Room
 
 	wake    signal // a step is needed
 	fetches sync.WaitGroup
@@ -116,11 +118,7 @@ type Replicator struct {
 
 	pinnedVersions int // number of replicas that stay as pinnedversions.go describes
 
-	spare []spareReplica // as of the last check for replicas to delete, sorted by sortSpare
-
-	attrs     knownAttrs
-	loans     storedList[loan]
-	displaced storedList[displacement]
+	attrs knownAttrs
 
 	hasJudged atomic.Bool // see HasJudged
 
@@ -154,9 +152,6 @@ func Open(ctx context.Context, c Config) *Replicator {
 		attrs:    knownAttrs{stored: map[content.ID][]content.ID{}},
 		unpinned: map[content.ID]ending{},
 	}
-	r.loans.open(c, loansName)
-	r.displaced.open(c, displacedName)
-	r.countLoans()
 
 	r.Reporter = newReporter(c, r.wake)
 	r.prover = newProver(c, r.Reporter.Accuse, r.wake)
@@ -167,6 +162,8 @@ func Open(ctx context.Context, c Config) *Replicator {
 	r.Scrubber = newScrubber(c, r.Labels, r.Problems, r.wake)
 	r.Volunteer = newVolunteer(c, r.Problems, r.wake)
 	r.Reviewer = newReviewer(c, r.Labels, r.Deletions)
+	r.remover = newRemover(c, r.prover.forgetProof)
+	r.Room = openRoom(c, r.Labels, r.remover, r.Reviewer.copying.decline)
 	return r
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/p2pshare/p2pshare/coord/internal/state/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/state/record"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -24,6 +25,37 @@ const (
 	// roomRequestFor is how long the groups have for making room.
 	roomRequestFor = 10 * time.Second
 )
+
+// Room finds space for pins that do not fit. It owns the list of spare replicas, the loans, and the record of displaced versions.
+// Outside of the Replicator's loop, call only its exported methods.
+type Room struct {
+	group          record.GroupID
+	self           pinset.Peer
+	copies         *Inventory
+	labels         *Labels
+	remover        *remover
+	declineVersion func(content.ID, declinedVersion) // keeps a displaced version from being copied back
+
+	spare     []spareReplica // as of the last check for replicas to delete, sorted by sortSpare
+	loans     storedList[loan]
+	displaced storedList[displacement]
+}
+
+func openRoom(c Config, labels *Labels, remover *remover, declineVersion func(content.ID, declinedVersion)) *Room {
+	r := &Room{
+		group:          c.Group,
+		self:           c.Self,
+		copies:         c.Copies,
+		labels:         labels,
+		remover:        remover,
+		declineVersion: declineVersion,
+	}
+
+	r.loans.open(c, loansName)
+	r.displaced.open(c, displacedName)
+	r.countLoans()
+	return r
+}
 
 // roomRequest asks for the store to shrink to usedMax bytes.
 type roomRequest struct {
@@ -63,19 +95,26 @@ func (cs *Inventory) isRoomRequested(now time.Time) bool {
 	return false
 }
 
+// makeRoom deletes the spare replicas whose space is owed to pins.
+func (r *Room) makeRoom(ctx context.Context, view View, isDownloading func(content.ID) bool, now time.Time) {
+	sortSpare(r.spare)
+	r.repayLoans(ctx, view, isDownloading, now)
+	r.makeRequestedRoom(ctx, now)
+}
+
 // makeRequestedRoom deletes unpinned replicas while a download waits for room.
-func (r *Replicator) makeRequestedRoom(ctx context.Context, now time.Time) {
+func (r *Room) makeRequestedRoom(ctx context.Context, now time.Time) {
 	var left []content.ID
 	for _, x := range r.spare {
 		switch {
 		case !x.isUnpinned:
-		case ctx.Err() == nil && r.Copies.isRoomRequested(now):
-			r.releaseReplica(ctx, x.id)
-		case r.Copies.Has(x.id):
+		case ctx.Err() == nil && r.copies.isRoomRequested(now):
+			r.remover.releaseReplica(ctx, x.id)
+		case r.copies.Has(x.id):
 			left = append(left, x.id)
 		}
 	}
-	r.Copies.setExpendable(r.Group, left)
+	r.copies.setExpendable(r.group, left)
 }
 
 // requestRoom is called when a download lacks some bytes. It returns false, and requests nothing, if deleting all unpinned

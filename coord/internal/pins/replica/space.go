@@ -39,7 +39,14 @@ func sortSpare(spare []spareReplica) {
 	})
 }
 
-func (r *Replicator) countSpareFirsts() (n int) {
+func (r *Room) clearSpare() { r.spare = nil }
+
+// addSpare offers the space of a replica to pins. Call makeRoom after the last one.
+func (r *Room) addSpare(x spareReplica) { r.spare = append(r.spare, x) }
+
+func (r *Room) countSpare() int { return len(r.spare) }
+
+func (r *Room) countSpareFirsts() (n int) {
 	for _, x := range r.spare {
 		if x.isFirst {
 			n++
@@ -106,7 +113,7 @@ const roomTakersMax = 8
 
 // findRoomTaker returns the name whose earlier versions take the most space. It returns the zero value if even the largest
 // histories have fewer bytes than a download lacks.
-func (r *Replicator) findRoomTaker(missing int64) (taker report.RoomTaker) {
+func (r *Room) findRoomTaker(missing int64) (taker report.RoomTaker) {
 	byName := map[string][]content.ID{}
 	newest := map[string]pinset.Binding{}
 	sizes := map[string]int64{} // too large, if the versions share files
@@ -114,7 +121,7 @@ func (r *Replicator) findRoomTaker(missing int64) (taker report.RoomTaker) {
 		if x.isUnpinned {
 			continue
 		}
-		held, _ := r.Copies.Replica(x.id)
+		held, _ := r.copies.Replica(x.id)
 		sizes[x.lookup] += held.Bytes
 		byName[x.lookup] = append(byName[x.lookup], x.id)
 		if x.binding.Index >= newest[x.lookup].Index {
@@ -125,7 +132,7 @@ func (r *Replicator) findRoomTaker(missing int64) (taker report.RoomTaker) {
 
 	var most, all int64
 	for _, lookup := range lookups[:min(len(lookups), roomTakersMax)] {
-		bytes := r.Copies.measureSpace(byName[lookup]).countAll()
+		bytes := r.copies.measureSpace(byName[lookup]).countAll()
 		all += bytes
 		if bytes > most {
 			most = bytes
