@@ -98,7 +98,7 @@ func (q replicaQuery) describeHolding(id content.ID) Holding {
 		return x
 	}
 	x.KeepsFirst = true
-	x.AwaitsAttrs = pin.Kind == KindDir && (q.isBehind || q.replicator.LacksAttrs(pin))
+	x.AwaitsAttrs = pin.Kind == KindDir && (q.isBehind || q.replicator.Fetcher.LacksAttrs(pin))
 	if q.After == 0 { // the caller knows no pin
 		x.LastSource = q.replicator.Labels.LastSource(id)
 	}

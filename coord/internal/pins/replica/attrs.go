@@ -27,19 +27,19 @@ type knownAttrs struct {
 	stored map[content.ID][]content.ID // guarded by mu: the lists that the replica of each directory has
 }
 
-// findMissingAttrs updates r.attrs at the beginning of a step, and returns the pinned replicas that lack a list.
-func (r *Replicator) findMissingAttrs(state *pinset.State, have map[content.ID]share.Held, d storeDiff) (missing []content.ID) {
+// findMissingAttrs updates fe.attrs at the beginning of a step, and returns the pinned replicas that lack a list.
+func (fe *Fetcher) findMissingAttrs(state *pinset.State, have map[content.ID]share.Held, d storeDiff) (missing []content.ID) {
 	for _, ref := range d.useful {
 		if x := have[ref.id]; x.Kind != share.KindDir || x.Damaged {
 			continue
 		}
-		if pin, _ := state.Pin(ref.id); r.LacksAttrs(pin) {
+		if pin, _ := state.Pin(ref.id); fe.LacksAttrs(pin) {
 			missing = append(missing, ref.id)
 		}
 	}
-	r.attrs.mu.Lock()
-	defer r.attrs.mu.Unlock()
-	maps.DeleteFunc(r.attrs.stored, func(id content.ID, _ []content.ID) bool {
+	fe.attrs.mu.Lock()
+	defer fe.attrs.mu.Unlock()
+	maps.DeleteFunc(fe.attrs.stored, func(id content.ID, _ []content.ID) bool {
 		x, isHere := have[id]
 		return x.Damaged || (!isHere && !d.planned[id])
 	})
@@ -47,10 +47,10 @@ func (r *Replicator) findMissingAttrs(state *pinset.State, have map[content.ID]s
 }
 
 // LacksAttrs reports whether a list of a pin is missing. Its download is repeated until it succeeds.
-func (r *Replicator) LacksAttrs(pin pinset.Pin) bool {
-	r.attrs.mu.Lock()
-	defer r.attrs.mu.Unlock()
-	return pin.Kind == pinset.KindDir && !slices.Equal(r.attrs.stored[pin.ID], pin.Source.AttrsIDs())
+func (fe *Fetcher) LacksAttrs(pin pinset.Pin) bool {
+	fe.attrs.mu.Lock()
+	defer fe.attrs.mu.Unlock()
+	return pin.Kind == pinset.KindDir && !slices.Equal(fe.attrs.stored[pin.ID], pin.Source.AttrsIDs())
 }
 
 // chooseAttrsOverdraft returns by how many bytes such a list may exceed a quota. Without that, a directory that just fits would
@@ -62,18 +62,18 @@ func (cs *Inventory) holdAttrs(ctx context.Context, store attrsStore, dir, list 
 	return store.HoldAttrs(ctx, dir, list, o)
 }
 
-func (r *Replicator) fetchAttrs(ctx context.Context, pin pinset.Pin, o share.HoldOptions) (err error) {
+func (fe *Fetcher) fetchAttrs(ctx context.Context, pin pinset.Pin, o share.HoldOptions) (err error) {
 	lists := pin.Source.AttrsIDs()
-	if store, can := r.Copies.Store.(attrsStore); can {
+	if store, can := fe.copies.Store.(attrsStore); can {
 		for _, list := range lists {
-			err = errors.Join(err, r.Copies.holdAttrs(ctx, store, pin.ID, list, o))
+			err = errors.Join(err, fe.copies.holdAttrs(ctx, store, pin.ID, list, o))
 		}
 	}
 	if err != nil {
 		return err
 	}
-	r.attrs.mu.Lock()
-	defer r.attrs.mu.Unlock()
-	r.attrs.stored[pin.ID] = lists
+	fe.attrs.mu.Lock()
+	defer fe.attrs.mu.Unlock()
+	fe.attrs.stored[pin.ID] = lists
 	return nil
 }

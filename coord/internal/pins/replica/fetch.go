@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -15,26 +17,75 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
-// startFetches starts the downloads in r.queue, as long as there are free slots.
-func (r *Replicator) startFetches(ctx context.Context) {
-	if r.Raft.Carrier.IsCatchingUp() {
+// Fetcher downloads the replicas of pins. It owns their queue, the running downloads and the retries. Only LacksAttrs may be
+// called outside of the Replicator's loop.
+type Fetcher struct {
+	self              pinset.Peer
+	copies            *Inventory
+	member            Member
+	log               *slog.Logger
+	problems          *Problems
+	volunteer         *Volunteer
+	room              *Room
+	isCatchingUp      func() bool // reports whether this member is still receiving the log
+	cancelVersionCopy func() bool // see versionCopies.giveWay
+	wakeLoop          signal
+
+	queue   []content.ID // content to download now
+	active  map[content.ID]context.CancelFunc
+	retries retries
+	attrs   knownAttrs
+
+	fetches sync.WaitGroup
+	results chan fetchResult // capacity FetchesMax, enough for all downloads whose result was not processed yet
+}
+
+func newFetcher(c Config, problems *Problems, volunteer *Volunteer, room *Room, cancelVersionCopy func() bool, wakeLoop signal) *Fetcher {
+	return &Fetcher{
+		self:              c.Self,
+		copies:            c.Copies,
+		member:            c.Member,
+		log:               c.Log,
+		problems:          problems,
+		volunteer:         volunteer,
+		room:              room,
+		isCatchingUp:      func() bool { return c.Raft.Carrier.IsCatchingUp() },
+		cancelVersionCopy: cancelVersionCopy,
+		wakeLoop:          wakeLoop,
+		active:            map[content.ID]context.CancelFunc{},
+		retries:           retries{tries: map[content.ID]retryState{}},
+		attrs:             knownAttrs{stored: map[content.ID][]content.ID{}},
+		results:           make(chan fetchResult, FetchesMax),
+	}
+}
+
+// queueDueDownloads replaces the queue with those of the incomplete replicas that do not wait for a retry.
+func (fe *Fetcher) queueDueDownloads(incomplete []content.ID, now time.Time) {
+	fe.queue = fe.retries.listDueDownloads(incomplete, now)
+}
+
+func (fe *Fetcher) hasQueue() bool { return len(fe.queue) > 0 }
+
+// startFetches starts the downloads in fe.queue, as long as there are free slots.
+func (fe *Fetcher) startFetches(ctx context.Context, view View) {
+	if fe.isCatchingUp() {
 		return // downloads would take most of a slow connection from the log, and follow an outdated plan
 	}
 
-	for len(r.queue) > 0 && ctx.Err() == nil {
-		id := r.queue[0]
-		pin, pinned := r.View.State.Pin(id)
-		isComplete := r.Copies.Has(id) && !r.LacksAttrs(pin)
-		if !pinned || r.active[id] != nil || isComplete {
-			r.queue = r.queue[1:]
+	for len(fe.queue) > 0 && ctx.Err() == nil {
+		id := fe.queue[0]
+		pin, pinned := view.State.Pin(id)
+		isComplete := fe.copies.Has(id) && !fe.LacksAttrs(pin)
+		if !pinned || fe.active[id] != nil || isComplete {
+			fe.queue = fe.queue[1:]
 			continue
 		}
 
-		m, ok := r.Copies.beginFetch(id)
-		if !ok && r.Copies.areSlotsFull() {
+		m, ok := fe.copies.beginFetch(id)
+		if !ok && fe.copies.areSlotsFull() {
 			return
 		}
-		r.queue = r.queue[1:]
+		fe.queue = fe.queue[1:]
 		if !ok {
 			continue // another group of this peer is already downloading this content
 		}
@@ -42,21 +93,33 @@ func (r *Replicator) startFetches(ctx context.Context) {
 		o := share.HoldOptions{
 			Kind:         share.Kind(pin.Kind.String()),
 			Size:         pin.Size,
-			Sources:      listDownloadSources(r.Self, r.View.State, r.View.Plan, pin),
-			Adopt:        r.Member.Adopts() || r.Copies.isAdoptionPending(id),
-			Previous:     r.Copies.findPreviousVersion(r.View.State, id),
+			Sources:      listDownloadSources(fe.self, view.State, view.Plan, pin),
+			Adopt:        fe.member.Adopts() || fe.copies.isAdoptionPending(id),
+			Previous:     fe.copies.findPreviousVersion(view.State, id),
 			InBackground: isRepair(pin),
-			Overdraft:    r.Room.chooseOverdraft(id),
+			Overdraft:    fe.room.chooseOverdraft(id),
 		}
 
 		fetchCtx, cancel := context.WithCancel(ctx)
-		r.active[id] = cancel
-		r.fetches.Go(func() { r.fetchReplica(fetchCtx, pin, o, m) })
+		fe.active[id] = cancel
+		fe.fetches.Go(func() { fe.fetchReplica(fetchCtx, pin, o, m) })
 	}
 }
 
 // isDownloading reports whether the download of a pin has started, and its result was not recorded yet.
-func (r *Replicator) isDownloading(id content.ID) bool { return r.active[id] != nil }
+func (fe *Fetcher) isDownloading(id content.ID) bool { return fe.active[id] != nil }
+
+func (fe *Fetcher) cancelUnplannedDownloads(d storeDiff, withoutAttrs []content.ID) {
+	isUnwanted := func(id content.ID) bool { return !d.planned[id] && !slices.Contains(withoutAttrs, id) }
+	for id, cancel := range fe.active {
+		if isUnwanted(id) {
+			cancel()
+		}
+	}
+	maps.DeleteFunc(fe.retries.tries, func(id content.ID, _ retryState) bool { return isUnwanted(id) })
+
+	fe.problems.forgetUnplanned(d.planned)
+}
 
 // isRepair reports whether a pin has reached another member before. Until then, the user who pinned it may be waiting.
 func isRepair(pin pinset.Pin) bool {
@@ -76,17 +139,17 @@ func (cs *Inventory) findPreviousVersion(state *pinset.State, id content.ID) con
 	return content.ID{}
 }
 
-func (r *Replicator) fetchReplica(ctx context.Context, pin pinset.Pin, o share.HoldOptions, m *share.Progress) {
-	ctx, cancel := r.Copies.watchProgress(ctx, &o, m)
+func (fe *Fetcher) fetchReplica(ctx context.Context, pin pinset.Pin, o share.HoldOptions, m *share.Progress) {
+	ctx, cancel := fe.copies.watchProgress(ctx, &o, m)
 	defer cancel()
 
-	err := r.Copies.holdContent(ctx, pin.ID, o, r.Log)
+	err := fe.copies.holdContent(ctx, pin.ID, o, fe.log)
 	if err == nil && pin.Kind == pinset.KindDir {
-		err = r.fetchAttrs(ctx, pin, o)
+		err = fe.fetchAttrs(ctx, pin, o)
 	}
 
-	r.Copies.Refresh(pin.ID)
-	r.results <- fetchResult{pin.ID, o.Overdraft, err}
+	fe.copies.Refresh(pin.ID)
+	fe.results <- fetchResult{pin.ID, o.Overdraft, err}
 }
 
 // watchProgress makes a download record its progress in m. The returned context ends when the download stalls.
@@ -129,84 +192,106 @@ type fetchResult struct {
 	err       error
 }
 
-func (r *Replicator) collectFinishedFetches() {
+// awaitFetches waits for all downloads, and records their results.
+func (fe *Fetcher) awaitFetches(view View) {
+	fe.fetches.Wait()
+	fe.collectFinishedFetches(view)
+}
+
+func (fe *Fetcher) collectFinishedFetches(view View) {
 	for {
 		select {
-		case f := <-r.results:
-			r.recordFetchResult(f)
+		case f := <-fe.results:
+			fe.recordFetchResult(view, f)
 		default:
 			return
 		}
 	}
 }
 
-func (r *Replicator) recordFetchResult(f fetchResult) {
-	r.Copies.endFetch(f.id)
-	r.active[f.id]()
-	delete(r.active, f.id)
+func (fe *Fetcher) recordFetchResult(view View, f fetchResult) {
+	fe.copies.endFetch(f.id)
+	fe.active[f.id]()
+	delete(fe.active, f.id)
 
 	if f.err == nil {
-		r.retries.recordSuccess(f.id, time.Now())
+		fe.retries.recordSuccess(f.id, time.Now())
 	} else {
-		r.retries.recordFailure(f.id, time.Now())
+		fe.retries.recordFailure(f.id, time.Now())
 	}
 
 	problem := classifyFetchError(f.err)
-	if pin, _ := r.View.State.Pin(f.id); problem == report.ProblemDisk && r.Volunteer.hasVolunteered(f.id) {
-		r.Volunteer.declinePin(pin)
+	if pin, _ := view.State.Pin(f.id); problem == report.ProblemDisk && fe.volunteer.hasVolunteered(f.id) {
+		fe.volunteer.declinePin(pin)
 	}
 	if problem == report.ProblemRoom {
-		problem = r.answerLackOfRoom(f)
+		problem = fe.answerLackOfRoom(view, f)
 	}
-	r.Problems.setProblem(f.id, problem)
+	fe.problems.setProblem(f.id, problem)
 }
 
 // answerLackOfRoom returns the problem that remains of a download that did not fit.
-func (r *Replicator) answerLackOfRoom(f fetchResult) report.Problem {
-	if r.Problems.Problem(f.id) == "" && r.Reviewer.copying.giveWay() {
+func (fe *Fetcher) answerLackOfRoom(view View, f fetchResult) report.Problem {
+	if fe.problems.Problem(f.id) == "" && fe.cancelVersionCopy() {
 		return ""
 	}
 
-	usage := r.Copies.Store.Usage()
+	usage := fe.copies.Store.Usage()
 	now := refusal{isDiskFull: !errors.Is(f.err, share.ErrOverQuota)}
-	now.state = storeState{usage.Used, usage.Quota, r.Copies.countLent(), r.View.State.Index(), r.Room.countSpare(), r.Room.countSpareFirsts()}
-	last := r.Problems.findRefusal(f.id)
+	now.state = storeState{usage.Used, usage.Quota, fe.copies.countLent(), view.State.Index(), fe.room.countSpare(), fe.room.countSpareFirsts()}
+	last := fe.problems.findRefusal(f.id)
 	if last.state == now.state && last.isDiskFull == now.isDiskFull {
 		return report.ProblemRoom
 	}
 
-	pin, _ := r.View.State.Pin(f.id)
+	pin, _ := view.State.Pin(f.id)
 	missing := estimateMissingBytes(f.err, pin.Size, usage)
 	mayBorrow := !now.isDiskFull && missing > f.overdraft // otherwise the store grants no overdraft
 	switch {
-	case r.Volunteer.hasVolunteered(f.id):
-		r.Volunteer.declinePin(pin)
-	case r.Copies.requestRoom(missing, time.Now()):
+	case fe.volunteer.hasVolunteered(f.id):
+		fe.volunteer.declinePin(pin)
+	case fe.copies.requestRoom(missing, time.Now()):
 		return ""
-	case mayBorrow && r.Room.lendRoom(r.View, f.id, missing):
-		delete(r.retries.tries, f.id)
+	case mayBorrow && fe.room.lendRoom(view, f.id, missing):
+		delete(fe.retries.tries, f.id)
 		return ""
 	default:
-		now.taker = r.Room.findRoomTaker(missing)
+		now.taker = fe.room.findRoomTaker(missing)
 	}
 
-	r.Problems.setRefusal(f.id, now)
+	fe.problems.setRefusal(f.id, now)
 	return report.ProblemRoom
 }
 
 // retryWithMoreRoom forgets the refusals that are older than the last gain of room. Otherwise a user who has just made room would
 // be told that there is none.
-func (r *Replicator) retryWithMoreRoom() {
-	isDownloading := len(r.active) > 0 // the store then does not count all parts as used
-	if isDownloading || !r.Problems.HasProblem(report.ProblemRoom) {
+func (fe *Fetcher) retryWithMoreRoom() {
+	isDownloading := len(fe.active) > 0 // the store then does not count all parts as used
+	if isDownloading || !fe.problems.HasProblem(report.ProblemRoom) {
 		return
 	}
-	usage := r.Copies.Store.Usage()
+	usage := fe.copies.Store.Usage()
 
-	for _, id := range r.Problems.forgetRefusals(usage.Quota - usage.Used) {
-		delete(r.retries.tries, id)
-		r.Wake()
+	for _, id := range fe.problems.forgetRefusals(usage.Quota - usage.Used) {
+		delete(fe.retries.tries, id)
+		fe.wakeLoop.send()
 	}
+}
+
+// judgePartialDownload keeps the files of a directory that was replaced during its download, because the new version needs most of
+// them. Otherwise a folder that changes faster than it is copied would never be complete.
+func (fe *Fetcher) judgePartialDownload(view View, id content.ID) verdict {
+	was, known := view.State.Removed(id)
+	if !known || was.Kind != pinset.KindDir {
+		return goesNow
+	}
+	current, _ := view.State.Resolve(share.Name(was.Name).Lookup())
+	place, _ := view.Plan.Place(current.ID)
+	isAwaited := (slices.Contains(place.Holders, fe.self) || fe.volunteer.CanStandIn(view.Plan, current.ID)) && !fe.copies.Has(current.ID)
+	if isAwaited && fe.problems.Problem(current.ID) != report.ProblemRoom {
+		return stays
+	}
+	return goesNow
 }
 
 const sourcesMax = 16
@@ -253,103 +338,4 @@ func listDownloadSources(self pinset.Peer, state *pinset.State, plan *pinset.Pla
 		}
 	}
 	return list
-}
-
-const (
-	fetchRetry = time.Second // delay of the next attempt after the first failure
-	// fetchRetryMax is the longest delay before a retry. Each failure doubles the delay up to this limit. The
-	// limit is low, because a repair may wait this long after its source has come back online.
-	fetchRetryMax = 30 * time.Second
-	// retrySpacing is the minimum time between two retries, for all content together. It applies from the
-	// third attempt on. So a member is not busy with content that is not available, even if there is a lot of
-	// it.
-	retrySpacing = time.Second
-	// retriesHastened is how many waiting downloads are retried at once after another download succeeds,
-	// because the source of that download may also have their content. With two retries after each success,
-	// all download slots are soon in use, and a retry that fails does not end the series.
-	retriesHastened = 2
-)
-
-// retries has the content whose last download failed.
-type retries struct {
-	tries map[content.ID]retryState
-	// lastSlot is the latest reserved retry time. The retry times of different content are retrySpacing
-	// apart.
-	lastSlot time.Time
-}
-
-// retryState records how many downloads of some content have failed in a row, and the earliest time of the next
-// attempt.
-type retryState struct {
-	count int
-	after time.Time
-}
-
-// listDueDownloads returns the missing content that can be downloaded now. New content comes first, followed by the
-// content that has waited longest. So unavailable content does not block anything else.
-func (t *retries) listDueDownloads(missing []content.ID, now time.Time) []content.ID {
-	var list, again []content.ID
-	for _, id := range missing {
-		if x, failed := t.tries[id]; !failed {
-			list = append(list, id)
-		} else if !now.Before(x.after) {
-			again = append(again, id)
-		}
-	}
-
-	slices.SortStableFunc(again, func(a, b content.ID) int { return t.tries[a].after.Compare(t.tries[b].after) })
-	return append(list, again...)
-}
-
-// recordFailure records that a download of id has failed, and schedules the next attempt. After the first failure,
-// this attempt is one second later. Attempts after further failures are at least retrySpacing apart, even for
-// different content.
-func (t *retries) recordFailure(id content.ID, now time.Time) {
-	x := t.tries[id]
-	pause := min(fetchRetry<<min(x.count, 10), fetchRetryMax)
-	x.count++
-	x.after = now.Add(pause)
-	t.tries[id] = x
-	if x.count == 1 {
-		return
-	}
-
-	t.lastSlot = laterTime(t.lastSlot, now).Add(retrySpacing)
-	if last := now.Add(time.Duration(len(t.tries)) * retrySpacing); t.lastSlot.After(last) {
-		t.lastSlot = last // limit the delay, because some of the reserved times are for content that is no longer needed
-	}
-	x.after = laterTime(x.after, t.lastSlot)
-	t.tries[id] = x
-}
-
-func laterTime(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
-}
-
-// recordSuccess forgets the failed attempts for content that is now downloaded. If attempts had failed, some
-// other failed downloads are retried now, because their source may also be online again.
-func (t *retries) recordSuccess(id content.ID, now time.Time) {
-	if _, failed := t.tries[id]; !failed {
-		return
-	}
-	delete(t.tries, id)
-
-	for range retriesHastened {
-		next, found := content.ID{}, false
-		for id, x := range t.tries {
-			if x.after.After(now) && (!found || x.after.Before(t.tries[next].after)) {
-				next, found = id, true
-			}
-		}
-		if !found {
-			return
-		}
-
-		x := t.tries[next]
-		x.after = now
-		t.tries[next] = x
-	}
 }

@@ -7,9 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/p2pshare/p2pshare/coord/internal/state/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/state/record"
-	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -66,7 +64,7 @@ func (r *Replicator) deleteUnneededReplicas(ctx context.Context, ids []content.I
 	}
 
 	isCountChanged := len(ids) != len(r.unpinned)+r.pinnedVersions
-	hasNews := isCountChanged || len(r.queue) > 0 || r.Discards.hasDiscardRequests() || r.Copies.isRoomRequested(now) || r.Room.isAnyLoanDue()
+	hasNews := isCountChanged || r.Fetcher.hasQueue() || r.Discards.hasDiscardRequests() || r.Copies.isRoomRequested(now) || r.Room.isAnyLoanDue()
 	if !hasNews && now.Sub(r.released) < releaseAgain {
 		return // all of them stay for a while, so do not check the disk in each step
 	}
@@ -104,7 +102,7 @@ func (r *Replicator) deleteUnneededReplicas(ctx context.Context, ids []content.I
 	r.Discards.forgetDiscards(now)
 
 	r.Member.SettleQuota() // entrusted versions do not count against the capacity
-	r.Room.makeRoom(ctx, r.View, r.isDownloading, now)
+	r.Room.makeRoom(ctx, r.View, r.Fetcher.isDownloading, now)
 }
 
 // HasJudged reports whether this member has looked for unpinned replicas since it started. Only then does it know which
@@ -116,7 +114,7 @@ func (r *Replicator) HasJudged() bool { return r.hasJudged.Load() }
 func (r *Replicator) judgeReplica(id content.ID, f replicaFate, now time.Time) verdict {
 	switch _, pinned := r.View.State.Pin(id); {
 	case !r.Copies.Has(id):
-		return r.judgePartialDownload(id)
+		return r.Fetcher.judgePartialDownload(r.View, id)
 	case pinned:
 		return r.judgeMovedReplica(id, f, now)
 	case !r.Copies.isKeptForGroup(id, r.Group, r.View.Epoch):
@@ -140,22 +138,6 @@ func (r *Replicator) judgeReplica(id content.ID, f replicaFate, now time.Time) v
 		return stays
 	}
 	return staysIfRoom
-}
-
-// judgePartialDownload keeps the files of a directory that was replaced during its download, because the new version needs most of
-// them. Otherwise a folder that changes faster than it is copied would never be complete.
-func (r *Replicator) judgePartialDownload(id content.ID) verdict {
-	was, known := r.View.State.Removed(id)
-	if !known || was.Kind != pinset.KindDir {
-		return goesNow
-	}
-	current, _ := r.View.State.Resolve(share.Name(was.Name).Lookup())
-	place, _ := r.View.Plan.Place(current.ID)
-	isAwaited := (slices.Contains(place.Holders, r.Self) || r.Volunteer.CanStandIn(r.View.Plan, current.ID)) && !r.Copies.Has(current.ID)
-	if isAwaited && r.Problems.Problem(current.ID) != report.ProblemRoom {
-		return stays
-	}
-	return goesNow
 }
 
 func (r *Replicator) judgeMovedReplica(id content.ID, f replicaFate, now time.Time) verdict {

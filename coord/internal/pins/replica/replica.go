@@ -17,7 +17,6 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -104,21 +103,14 @@ type Replicator struct {
 	Reviewer  *Reviewer
 	remover   *remover
 	Room      *Room
+	Fetcher   *Fetcher
 
-	wake    signal // a step is needed
-	fetches sync.WaitGroup
-	results chan fetchResult // capacity FetchesMax, enough for all downloads whose result was not processed yet
+	wake signal // a step is needed
 
-	// Only used by the goroutine that runs the method runReconcileLoop:
-	retries  retries
-	active   map[content.ID]context.CancelFunc
 	unpinned map[content.ID]ending
-	released time.Time    // time of the last check for replicas to delete
-	queue    []content.ID // content to download now
+	released time.Time // time of the last check for replicas to delete
 
 	pinnedVersions int // number of replicas that stay as pinnedversions.go describes
-
-	attrs knownAttrs
 
 	hasJudged atomic.Bool // see HasJudged
 
@@ -146,10 +138,6 @@ func Open(ctx context.Context, c Config) *Replicator {
 	r := &Replicator{
 		Config:   c,
 		wake:     newSignal(),
-		results:  make(chan fetchResult, FetchesMax),
-		retries:  retries{tries: map[content.ID]retryState{}},
-		active:   map[content.ID]context.CancelFunc{},
-		attrs:    knownAttrs{stored: map[content.ID][]content.ID{}},
 		unpinned: map[content.ID]ending{},
 	}
 
@@ -164,6 +152,7 @@ func Open(ctx context.Context, c Config) *Replicator {
 	r.Reviewer = newReviewer(c, r.Labels, r.Deletions)
 	r.remover = newRemover(c, r.prover.forgetProof)
 	r.Room = openRoom(c, r.Labels, r.remover, r.Reviewer.copying.decline)
+	r.Fetcher = newFetcher(c, r.Problems, r.Volunteer, r.Room, r.Reviewer.copying.giveWay, r.wake)
 	return r
 }
 
@@ -186,8 +175,7 @@ func (r *Replicator) Run(ctx context.Context) error {
 func (r *Replicator) Wake() { r.wake.send() }
 
 func (r *Replicator) runReconcileLoop(ctx context.Context) error {
-	defer r.collectFinishedFetches()
-	defer r.fetches.Wait()
+	defer func() { r.Fetcher.awaitFetches(r.View) }() // with the view of the last step
 
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -200,15 +188,15 @@ func (r *Replicator) runReconcileLoop(ctx context.Context) error {
 		select {
 		case <-changed:
 			changed = nil
-			if len(r.queue) == 0 { // otherwise, the end of a download triggers the next step
+			if !r.Fetcher.hasQueue() { // otherwise, the end of a download triggers the next step
 				soon()
 			}
 		case <-r.wake:
 			soon()
-		case f := <-r.results:
-			r.recordFetchResult(f)
-			r.startFetches(ctx)
-			if f.err == nil || len(r.queue) == 0 {
+		case f := <-r.Fetcher.results:
+			r.Fetcher.recordFetchResult(r.View, f)
+			r.Fetcher.startFetches(ctx, r.View)
+			if f.err == nil || !r.Fetcher.hasQueue() {
 				soon()
 			}
 		case <-timer.C:
@@ -242,7 +230,7 @@ func (s *stepTimes) choosePauses(settled bool, took time.Duration) (least, regul
 // long the comparison took.
 func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took time.Duration) {
 	now := time.Now()
-	r.collectFinishedFetches()
+	r.Fetcher.collectFinishedFetches(r.View)
 	r.Member.SettleQuota()
 
 	state, plan := r.Raft.Plan()
@@ -253,13 +241,13 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 	have := r.Copies.Snapshot()
 	d := compareWithStore(state, plan, r.Self, have)
 	r.Volunteer.addVolunteered(&d, plan)
-	withoutAttrs := r.findMissingAttrs(state, have, d)
+	withoutAttrs := r.Fetcher.findMissingAttrs(state, have, d)
 	incomplete := slices.Concat(d.missing, withoutAttrs)
 	took = time.Since(now)
 
 	isStateNew := r.View.State == nil || r.View.State.Index() != state.Index()
 	r.View = View{State: state, Plan: plan, Epoch: EpochOfState(state)}
-	r.queue = r.retries.listDueDownloads(incomplete, now)
+	r.Fetcher.queueDueDownloads(incomplete, now)
 	r.forgetPinnedEndings()
 	if isStateNew {
 		r.Deletions.forgetOutdatedDeletions(state)
@@ -267,7 +255,7 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 
 	// This comes before the download, because a replica without a recorded group is never deleted after it is unpinned.
 	r.Labels.recordPurposes(r.View, d.listWanted(state))
-	r.cancelUnplannedDownloads(d, withoutAttrs)
+	r.Fetcher.cancelUnplannedDownloads(d, withoutAttrs)
 
 	for _, id := range r.Copies.Partials() {
 		if !d.planned[id] {
@@ -275,8 +263,8 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 		}
 	}
 	r.deleteUnneededReplicas(ctx, d.drop, now) // before the downloads, which may need the space
-	r.retryWithMoreRoom()
-	r.startFetches(ctx)
+	r.Fetcher.retryWithMoreRoom()
+	r.Fetcher.startFetches(ctx, r.View)
 
 	d.spare = slices.DeleteFunc(d.spare, func(id content.ID) bool { return !r.prover.checkOrRequestProofs(r.View.Plan, id, now) })
 	r.Reporter.reportChangesToLeader(ctx, r.Raft.Leader(), d, now)
@@ -288,18 +276,6 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 	differences := len(d.missing) + len(d.gone) + len(d.stored) + len(d.spare) + len(d.repair)
 	settled = differences == 0 && len(d.drop) <= len(r.unpinned)+r.pinnedVersions
 	return settled, took
-}
-
-func (r *Replicator) cancelUnplannedDownloads(d storeDiff, withoutAttrs []content.ID) {
-	isUnwanted := func(id content.ID) bool { return !d.planned[id] && !slices.Contains(withoutAttrs, id) }
-	for id, cancel := range r.active {
-		if isUnwanted(id) {
-			cancel()
-		}
-	}
-	maps.DeleteFunc(r.retries.tries, func(id content.ID, _ retryState) bool { return isUnwanted(id) })
-
-	r.Problems.forgetUnplanned(d.planned)
 }
 
 // AddDiskState sets the fields of x that say why there is no room for a pin. free is in bytes. A new version of a
