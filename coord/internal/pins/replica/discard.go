@@ -129,9 +129,9 @@ func (d Discard) covers(lookup string, history []pinset.Binding, v storedVersion
 
 // applyDiscards carries out the requests for the versions of one name, which are sorted newest first. It returns the replicas that
 // go at once, because their name was unpinned. For the others it records a deletion.
-func (r *Replicator) applyDiscards(lookup string, history []pinset.Binding, versions []storedVersion) (unpinned map[content.ID]bool) {
+func (j *versionJudge) applyDiscards(view View, lookup string, history []pinset.Binding, versions []storedVersion) (unpinned map[content.ID]bool) {
 	unpinned = map[content.ID]bool{}
-	current, _ := r.View.State.Resolve(lookup)
+	current, _ := view.State.Resolve(lookup)
 	isSeen := map[content.ID]bool{current.ID: true}
 	for _, v := range versions {
 		if isSeen[v.ID] {
@@ -139,7 +139,7 @@ func (r *Replicator) applyDiscards(lookup string, history []pinset.Binding, vers
 		}
 		isSeen[v.ID] = true
 
-		for _, d := range r.Discards.listDiscards(v.ID) {
+		for _, d := range j.discards.listDiscards(v.ID) {
 			if !d.covers(lookup, history, v) {
 				continue
 			}
@@ -149,10 +149,10 @@ func (r *Replicator) applyDiscards(lookup string, history []pinset.Binding, vers
 				unpinned[v.ID] = true
 			}
 			if endsName && d.ByAdmin { // the next pin begins a new history
-				r.Deletions.forgetDeletedFirst(lookup)
+				j.deletions.forgetDeletedFirst(lookup)
 			}
 			if !endsName || len(history) > 2 { // otherwise the name has had no other version, which a member could copy back
-				r.Deletions.recordDeletion(deletion{v.ID, lookup, r.View.State.Index(), d.IsDelayed, v.isFirst && !endsName})
+				j.deletions.recordDeletion(deletion{v.ID, lookup, view.State.Index(), d.IsDelayed, v.isFirst && !endsName})
 			}
 		}
 	}

@@ -6,10 +6,41 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/state/pinset"
+	"github.com/p2pshare/p2pshare/coord/internal/state/record"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
 // This file collects the facts from which thinning.go judges the replicas that the plan does not assign to this member.
+
+// versionJudge gives each version its fate, and turns requests to discard one into deletions. It has no state, and deletes no
+// replica. Only listStored may be called outside of the Replicator's loop.
+type versionJudge struct {
+	group        record.GroupID
+	self         pinset.Peer
+	copies       *Inventory
+	regret       time.Duration // see Config.Regret
+	isSecondName func(string) bool
+	labels       *Labels
+	deletions    *Deletions
+	discards     *Discards
+	prover       *prover
+	reviews      *reviews
+}
+
+func newVersionJudge(c Config, labels *Labels, deletions *Deletions, discards *Discards, prover *prover, reviews *reviews) *versionJudge {
+	return &versionJudge{
+		group:        c.Group,
+		self:         c.Self,
+		copies:       c.Copies,
+		regret:       c.Regret,
+		isSecondName: c.IsSecondName,
+		labels:       labels,
+		deletions:    deletions,
+		discards:     discards,
+		prover:       prover,
+		reviews:      reviews,
+	}
+}
 
 // shelf has the versions of names that this member stores, by their lookup forms, newest first. A content has an entry for each
 // time that it was pinned.
@@ -17,28 +48,28 @@ type shelf map[string][]storedVersion
 
 // fillShelf returns all versions of the names that these replicas have had. A second name has none, because its contents are
 // versions of its main name.
-func (r *Replicator) fillShelf(ids []content.ID) shelf {
+func (j *versionJudge) fillShelf(view View, ids []content.ID) shelf {
 	byName := map[string][]content.ID{}
 	for _, id := range ids {
-		for _, l := range r.Labels.findLabels(r.View.State, id) {
+		for _, l := range j.labels.findLabels(view.State, id) {
 			byName[l.Lookup] = append(byName[l.Lookup], id)
 		}
 	}
 
 	s := shelf{}
 	for lookup, known := range byName {
-		if !r.IsSecondName(lookup) {
-			s[lookup] = r.listStored(r.View.State, lookup, known)
+		if !j.isSecondName(lookup) {
+			s[lookup] = j.listStored(view.State, lookup, known)
 		}
 	}
 	return s
 }
 
 // listStored returns the versions of a name that this member has, newest first. known are further replicas that may be among them.
-func (r *Replicator) listStored(state *pinset.State, lookup string, known []content.ID) (versions []storedVersion) {
+func (j *versionJudge) listStored(state *pinset.State, lookup string, known []content.ID) (versions []storedVersion) {
 	history := state.History(lookup)
 	ids := map[content.ID]bool{}
-	for _, id := range slices.Concat(known, r.Copies.findLabeled(r.Group, lookup)) {
+	for _, id := range slices.Concat(known, j.copies.findLabeled(j.group, lookup)) {
 		ids[id] = true
 	}
 	for _, b := range history {
@@ -46,8 +77,8 @@ func (r *Replicator) listStored(state *pinset.State, lookup string, known []cont
 	}
 
 	for id := range ids {
-		x, here := r.Copies.Replica(id)
-		for _, l := range r.Labels.findLabels(state, id) {
+		x, here := j.copies.Replica(id)
+		for _, l := range j.labels.findLabels(state, id) {
 			if here && l.Lookup == lookup {
 				versions = append(versions, storedVersion{Binding: l.describe(x), isSolid: !x.Damaged && !x.Adopted, isHearsay: l.IsHearsay, isFirst: l.IsFirst})
 			}
@@ -55,8 +86,8 @@ func (r *Replicator) listStored(state *pinset.State, lookup string, known []cont
 	}
 
 	sortVersions(versions)
-	r.Deletions.markFirst(lookup, history, versions)
-	r.Deletions.markDeleted(lookup, history, versions)
+	j.deletions.markFirst(lookup, history, versions)
+	j.deletions.markDeleted(lookup, history, versions)
 	return versions
 }
 
@@ -84,22 +115,22 @@ type replicaFate struct {
 func (f replicaFate) isVersion() bool { return f.lookup != "" && f.removal == 0 && !f.isDiscarded }
 
 // judgeUnpinned returns the fates of those replicas on the shelf that are not pinned.
-func (r *Replicator) judgeUnpinned(all shelf, now time.Time) map[content.ID]replicaFate {
+func (j *versionJudge) judgeUnpinned(view View, all shelf, now time.Time) map[content.ID]replicaFate {
 	fates := map[content.ID]replicaFate{}
 	for lookup, versions := range all {
-		history := r.View.State.History(lookup)
-		discarded := r.applyDiscards(lookup, history, versions)
-		r.Deletions.markDeleted(lookup, history, versions)
-		versions = slices.DeleteFunc(slices.Clone(versions), func(v storedVersion) bool { return r.View.isPinned(v.ID) })
+		history := view.State.History(lookup)
+		discarded := j.applyDiscards(view, lookup, history, versions)
+		j.deletions.markDeleted(lookup, history, versions)
+		versions = slices.DeleteFunc(slices.Clone(versions), func(v storedVersion) bool { return view.isPinned(v.ID) })
 		if len(versions) == 0 {
 			continue
 		}
-		r.Labels.keepVersionsInNewEpoch(r.View, history, versions)
+		j.labels.keepVersionsInNewEpoch(view, history, versions)
 
 		removal := findRemoval(history)
 		name := nameStatus{removal: removal.Index}
-		name.current, _ = r.View.State.Resolve(lookup)
-		name.isSafe = r.isCurrentSafe(name.current.ID, now)
+		name.current, _ = view.State.Resolve(lookup)
+		name.isSafe = j.isCurrentSafe(view, name.current.ID, now)
 
 		for i, f := range judgeVersions(name, versions) {
 			v := versions[i]
@@ -107,11 +138,11 @@ func (r *Replicator) judgeUnpinned(all shelf, now time.Time) map[content.ID]repl
 			one.fate = f
 			one.lookup = lookup
 			one.isFirst = v.isFirst && !v.isDeleted
-			one.isDiscarded = discarded[v.ID] || r.Deletions.isDeletedAtOnce(lookup, history, v)
+			one.isDiscarded = discarded[v.ID] || j.deletions.isDeletedAtOnce(lookup, history, v)
 			switch {
 			case one.removal == 0:
-				one.move = r.judgeMove(lookup, name.current, v.ID, now)
-			case r.storesNothing(r.View.State):
+				one.move = j.judgeMove(view, lookup, name.current, v.ID, now)
+			case j.storesNothing(view.State):
 				one.move = entrusted // nobody takes it, so it stays for its last day
 			}
 
@@ -180,17 +211,17 @@ func describeEnd(v storedVersion, history []pinset.Binding, removal pinset.Bindi
 
 // isCurrentSafe reports whether the current version of a name can stand in for this member's earlier ones. That is so if this
 // member and another one have it, or if all planned holders have proved theirs. So a member that sleeps holds up no other.
-func (r *Replicator) isCurrentSafe(id content.ID, now time.Time) bool {
-	pin, pinned := r.View.State.Pin(id)
+func (j *versionJudge) isCurrentSafe(view View, id content.ID, now time.Time) bool {
+	pin, pinned := view.State.Pin(id)
 	if !pinned || len(pin.Copies) == 0 {
 		return false
 	}
-	place, _ := r.View.Plan.Place(id)
-	x, here := r.Copies.Replica(id)
+	place, _ := view.Plan.Place(id)
+	x, here := j.copies.Replica(id)
 	isSolidHere := here && !x.Damaged && !x.Adopted
 	if isSolidHere && len(pin.Copies) >= min(2, len(place.Holders)) {
 		return true
 	}
 	lacksReplica := func(holder pinset.Peer) bool { return !slices.Contains(pin.Copies, holder) }
-	return !slices.ContainsFunc(place.Holders, lacksReplica) && r.prover.checkOrRequestProofs(r.View.Plan, id, now)
+	return !slices.ContainsFunc(place.Holders, lacksReplica) && j.prover.checkOrRequestProofs(view.Plan, id, now)
 }

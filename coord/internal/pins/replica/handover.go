@@ -65,27 +65,29 @@ const (
 )
 
 // judgeMove needs the current version of the name.
-func (r *Replicator) judgeMove(lookup string, current pinset.Binding, id content.ID, now time.Time) move {
-	place, pinned := r.View.Plan.Place(current.ID)
-	if !pinned || slices.Contains(place.Holders, r.Self) {
+func (j *versionJudge) judgeMove(view View, lookup string, current pinset.Binding, id content.ID, now time.Time) move {
+	place, pinned := view.Plan.Place(current.ID)
+	if !pinned || slices.Contains(place.Holders, j.self) {
 		return notMoving
 	}
+
 	slices.Sort(place.Holders)
-	x, _ := r.Reviewer.reviews.get(lookup)
+	x, _ := j.reviews.get(lookup)
 	isReviewed := x.index == current.Index && slices.Equal(x.holders, place.Holders)
-	_, hasOwnPin := r.View.State.Pin(id)
+	_, hasOwnPin := view.State.Pin(id)
 	isFinished := isReviewed && x.due.IsZero()
+
 	switch {
 	case isReviewed && now.Sub(x.handedOver[id]) < proofValidFor, isFinished && hasOwnPin:
 		return moved
-	case r.storesNothing(r.View.State):
+	case j.storesNothing(view.State):
 		return entrusted
 	}
 	return notMoving
 }
 
-func (r *Replicator) storesNothing(state *pinset.State) bool {
-	self, _ := state.Member(r.Self)
+func (j *versionJudge) storesNothing(state *pinset.State) bool {
+	self, _ := state.Member(j.self)
 	return self.NoStore
 }
 

@@ -21,8 +21,8 @@ func thinWithPinned(name nameStatus, earlier []storedVersion) []fate {
 }
 
 // judgePinnedVersions returns the fates of those of the given replicas that are pinned, and stay here only as earlier versions.
-func (r *Replicator) judgePinnedVersions(all shelf, unplanned []content.ID, now time.Time) map[content.ID]replicaFate {
-	if !slices.ContainsFunc(unplanned, r.View.isPinned) {
+func (j *versionJudge) judgePinnedVersions(view View, all shelf, unplanned []content.ID, now time.Time) map[content.ID]replicaFate {
+	if !slices.ContainsFunc(unplanned, view.isPinned) {
 		return nil
 	}
 	fates := map[content.ID]replicaFate{}
@@ -33,8 +33,8 @@ func (r *Replicator) judgePinnedVersions(all shelf, unplanned []content.ID, now 
 
 	for lookup, versions := range all {
 		versions = slices.DeleteFunc(slices.Clone(versions), func(v storedVersion) bool { return !isUnplanned[v.ID] })
-		current, isBound := r.View.State.Resolve(lookup)
-		history := r.View.State.History(lookup)
+		current, isBound := view.State.Resolve(lookup)
+		history := view.State.History(lookup)
 		if !isBound || len(history) == 1 {
 			continue
 		}
@@ -42,13 +42,13 @@ func (r *Replicator) judgePinnedVersions(all shelf, unplanned []content.ID, now 
 		for i, f := range thinWithPinned(nameStatus{current: current, removal: removal.Index}, versions) {
 			v := versions[i]
 			one := describeEnd(v, history, removal)
-			if !r.View.isPinned(v.ID) || v.ID == current.ID || one.removal > 0 {
+			if !view.isPinned(v.ID) || v.ID == current.ID || one.removal > 0 {
 				continue
 			}
-			p, _ := r.Copies.findPurpose(v.ID, r.Group)
-			hasExpired := f == ended && now.Sub(laterTime(one.endedAt, p.Since)) >= r.Regret
+			p, _ := j.copies.findPurpose(v.ID, j.group)
+			hasExpired := f == ended && now.Sub(laterTime(one.endedAt, p.Since)) >= j.regret
 			one.lookup = lookup
-			one.move = r.judgeMove(lookup, current, v.ID, now)
+			one.move = j.judgeMove(view, lookup, current, v.ID, now)
 			one.fate = f
 			if !hasExpired && one.move != moved {
 				fates[v.ID] = chooseLongerFate(fates[v.ID], one)

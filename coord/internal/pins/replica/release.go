@@ -70,9 +70,9 @@ func (r *Replicator) deleteUnneededReplicas(ctx context.Context, ids []content.I
 	}
 	r.released = now
 
-	all := r.fillShelf(slices.Concat(ids, r.Discards.listDiscarded()))
-	fates := r.judgeUnpinned(all, now)
-	pinnedFates := r.judgePinnedVersions(all, ids, now)
+	all := r.judge.fillShelf(r.View, slices.Concat(ids, r.Discards.listDiscarded()))
+	fates := r.judge.judgeUnpinned(r.View, all, now)
+	pinnedFates := r.judge.judgePinnedVersions(r.View, all, ids, now)
 	maps.Copy(fates, pinnedFates)
 	r.pinnedVersions = len(pinnedFates)
 

@@ -12,12 +12,9 @@ import (
 func TestTimeOfUnpinIsKnownAfterStart(t *testing.T) {
 	film := content.ID{1}
 	view := newTestView(t, film, content.ID{})
-	copies := &Inventory{have: map[content.ID]share.Held{film: {ID: film}}, purposes: map[content.ID][]Purpose{film: {{Name: "office/film"}}}}
-	r := &Replicator{Config: Config{Regret: RegretFor, Copies: copies, IsSecondName: func(string) bool { return false }}, View: view}
-	r.Labels = &Labels{copies: copies}
-	r.Deletions = &Deletions{}
-	r.Discards = newDiscards(copies, newSignal())
-	logged := r.judgeUnpinned(r.fillShelf([]content.ID{film}), noon)[film].endedAt
+	c, _ := newTestConfig(t, share.Held{ID: film})
+	r := &Replicator{Config: c, judge: newTestJudge(t, c)}
+	logged := r.judge.judgeUnpinned(view, r.judge.fillShelf(view, []content.ID{film}), noon)[film].endedAt
 	for _, x := range []struct{ after, want time.Duration }{
 		{3 * time.Hour, 3 * time.Hour}, {240 * time.Hour, RegretFor - regretLeast}, {-time.Hour, 0},
 	} {

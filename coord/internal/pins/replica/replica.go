@@ -104,6 +104,7 @@ type Replicator struct {
 	remover   *remover
 	Room      *Room
 	Fetcher   *Fetcher
+	judge     *versionJudge
 
 	wake signal // a step is needed
 
@@ -153,6 +154,7 @@ func Open(ctx context.Context, c Config) *Replicator {
 	r.remover = newRemover(c, r.prover.forgetProof)
 	r.Room = openRoom(c, r.Labels, r.remover, r.Reviewer.copying.decline)
 	r.Fetcher = newFetcher(c, r.Problems, r.Volunteer, r.Room, r.Reviewer.copying.giveWay, r.wake)
+	r.judge = newVersionJudge(c, r.Labels, r.Deletions, r.Discards, r.prover, &r.Reviewer.reviews)
 	return r
 }
 

@@ -146,7 +146,7 @@ func (lb *Labels) findLabels(state *pinset.State, id content.ID) (labels []label
 func (r *Replicator) ListVersionsByHealth(state *pinset.State, lookup string) (intact, damaged []report.Version) {
 	history := state.History(lookup)
 	removal := findRemoval(history)
-	stored := r.listStored(state, lookup, nil)
+	stored := r.judge.listStored(state, lookup, nil)
 
 	for _, v := range stored {
 		isGone := r.Deletions.isDeletedAtOnce(lookup, history, v) && !r.awaitsSuccessor(v.ID)
