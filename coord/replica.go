@@ -339,7 +339,7 @@ func (g *Group) mayWantReplica(id content.ID, p replica.Purpose) bool {
 		return f.Split != nil // after a split, the user may still decide that this side of the group continues
 	}
 	n, err := g.activeNode()
-	if r := g.replicator.Load(); err != nil || !n.CaughtUp() || r == nil || !r.HasJudged() {
+	if r := g.replicator.Load(); err != nil || !n.CaughtUp() || r == nil || !r.Releaser.HasJudged() {
 		return true
 	}
 	state, _ := n.Plan()

@@ -5,8 +5,11 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/p2pshare/p2pshare/coord/internal/state/pinset"
 	"github.com/p2pshare/p2pshare/coord/internal/state/record"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -47,77 +50,131 @@ type ending struct {
 	removal uint64 // log index at which its name was unpinned; 0: it was replaced, or had no name
 }
 
+// Releaser applies the rules above. It owns the times since which replicas are unpinned, and the results of its last check. Only
+// HasJudged and awaitsSuccessor may be called outside of the Replicator's loop.
+type Releaser struct {
+	group      record.GroupID
+	self       pinset.Peer
+	copies     *Inventory
+	member     Member
+	regret     time.Duration // see Config.Regret
+	isUpToDate func() bool
+	judge      *versionJudge
+	discards   *Discards
+	prover     *prover
+	room       *Room
+	remover    *remover
+	downloads  downloads
+
+	unpinned       map[content.ID]ending
+	pinnedVersions int         // number of replicas that stay as pinnedversions.go describes
+	released       time.Time   // time of the last check for replicas to delete
+	hasJudged      atomic.Bool // see HasJudged
+
+	mu       sync.Mutex
+	awaiting map[content.ID]bool // guarded by mu: see awaitsSuccessor
+}
+
+// downloads is what the Releaser needs to know from the Fetcher.
+type downloads interface {
+	hasQueue() bool
+	isDownloading(content.ID) bool
+	judgePartialDownload(View, content.ID) verdict
+}
+
+// newReleaser uses the discards and the prover of judge, and the remover of room.
+func newReleaser(c Config, judge *versionJudge, room *Room, downloads downloads) *Releaser {
+	return &Releaser{
+		group:      c.Group,
+		self:       c.Self,
+		copies:     c.Copies,
+		member:     c.Member,
+		regret:     c.Regret,
+		isUpToDate: func() bool { return isUpToDate(c.Raft) },
+		judge:      judge,
+		discards:   judge.discards,
+		prover:     judge.prover,
+		room:       room,
+		remover:    room.remover,
+		downloads:  downloads,
+		unpinned:   map[content.ID]ending{},
+	}
+}
+
 // deleteUnneededReplicas deletes replicas that are not needed. It does nothing while this member is not up to date,
 // because the member may have missed the command that pins the content. It keeps content that another group of this
 // peer may want.
-func (r *Replicator) deleteUnneededReplicas(ctx context.Context, ids []content.ID, now time.Time) {
-	if !isUpToDate(r.Raft) {
+func (r *Releaser) deleteUnneededReplicas(ctx context.Context, view View, ids []content.ID, now time.Time) {
+	if !r.isUpToDate() {
 		return
 	}
 	defer r.hasJudged.Store(true)
-	hasNothingToJudge := len(ids) == 0 && !r.Discards.hasDiscardRequests() && len(r.Room.listLoans()) == 0
-	if hasNothingToJudge || r.Copies.IsUnmounted() {
-		r.Copies.setExpendable(r.Group, nil)
-		r.Room.clearSpare()
+	hasNothingToJudge := len(ids) == 0 && !r.discards.hasDiscardRequests() && len(r.room.listLoans()) == 0
+	if hasNothingToJudge || r.copies.IsUnmounted() {
+		r.copies.setExpendable(r.group, nil)
+		r.room.clearSpare()
 		r.pinnedVersions = 0
 		return
 	}
 
-	isCountChanged := len(ids) != len(r.unpinned)+r.pinnedVersions
-	hasNews := isCountChanged || r.Fetcher.hasQueue() || r.Discards.hasDiscardRequests() || r.Copies.isRoomRequested(now) || r.Room.isAnyLoanDue()
+	isCountChanged := len(ids) != r.countKept()
+	hasNews := isCountChanged || r.downloads.hasQueue() || r.discards.hasDiscardRequests() || r.copies.isRoomRequested(now) || r.room.isAnyLoanDue()
 	if !hasNews && now.Sub(r.released) < releaseAgain {
 		return // all of them stay for a while, so do not check the disk in each step
 	}
 	r.released = now
 
-	all := r.judge.fillShelf(r.View, slices.Concat(ids, r.Discards.listDiscarded()))
-	fates := r.judge.judgeUnpinned(r.View, all, now)
-	pinnedFates := r.judge.judgePinnedVersions(r.View, all, ids, now)
+	all := r.judge.fillShelf(view, slices.Concat(ids, r.discards.listDiscarded()))
+	fates := r.judge.judgeUnpinned(view, all, now)
+	pinnedFates := r.judge.judgePinnedVersions(view, all, ids, now)
 	maps.Copy(fates, pinnedFates)
 	r.pinnedVersions = len(pinnedFates)
 
-	r.Room.clearSpare()
+	r.room.clearSpare()
 	awaiting := map[content.ID]bool{}
 	for _, id := range ids {
 		if ctx.Err() != nil {
 			return
 		}
-		if r.Copies.HoldingOf(id).Fetching {
+		if r.copies.HoldingOf(id).Fetching {
 			continue
 		}
 
 		f := fates[id]
 		awaiting[id] = f.fate == lastComplete
-		v := r.judgeReplica(id, f, now)
-		mayMakeRoom := v == staysIfRoom || (f.lookup != "" && !r.View.isPinned(id) && r.Copies.isKeptForGroup(id, r.Group, r.View.Epoch))
+		v := r.judgeReplica(view, id, f, now)
+		mayMakeRoom := v == staysIfRoom || (f.lookup != "" && !view.isPinned(id) && r.copies.isKeptForGroup(id, r.group, view.Epoch))
 		switch {
-		case (v == stays && !mayMakeRoom) || r.Member.WantedElsewhere(id):
+		case (v == stays && !mayMakeRoom) || r.member.WantedElsewhere(id):
 		case v == goesNow:
 			r.remover.releaseReplica(ctx, id)
-		case !r.Copies.IsForOthers(id, r.Group): // otherwise its release frees nothing
-			r.Room.addSpare(spareReplica{id, f, v == staysIfRoom})
+		case !r.copies.IsForOthers(id, r.group): // otherwise its release frees nothing
+			r.room.addSpare(spareReplica{id, f, v == staysIfRoom})
 		}
 	}
 	r.setAwaitingSuccessor(awaiting)
-	r.Discards.forgetDiscards(now)
+	r.discards.forgetDiscards(now)
 
-	r.Member.SettleQuota() // entrusted versions do not count against the capacity
-	r.Room.makeRoom(ctx, r.View, r.Fetcher.isDownloading, now)
+	r.member.SettleQuota() // entrusted versions do not count against the capacity
+	r.room.makeRoom(ctx, view, r.downloads.isDownloading, now)
 }
+
+// countKept returns how many replicas are known to stay, although the plan does not assign them to this member.
+func (r *Releaser) countKept() int { return len(r.unpinned) + r.pinnedVersions }
 
 // HasJudged reports whether this member has looked for unpinned replicas since it started. Only then does it know which
 // versions of an earlier epoch the group keeps.
-func (r *Replicator) HasJudged() bool { return r.hasJudged.Load() }
+func (r *Releaser) HasJudged() bool { return r.hasJudged.Load() }
 
 // judgeReplica applies the rules at the beginning of this file. It also requests missing proofs, and records since when the
 // content is unpinned.
-func (r *Replicator) judgeReplica(id content.ID, f replicaFate, now time.Time) verdict {
-	switch _, pinned := r.View.State.Pin(id); {
-	case !r.Copies.Has(id):
-		return r.Fetcher.judgePartialDownload(r.View, id)
+func (r *Releaser) judgeReplica(view View, id content.ID, f replicaFate, now time.Time) verdict {
+	switch _, pinned := view.State.Pin(id); {
+	case !r.copies.Has(id):
+		return r.downloads.judgePartialDownload(view, id)
 	case pinned:
-		return r.judgeMovedReplica(id, f, now)
-	case !r.Copies.isKeptForGroup(id, r.Group, r.View.Epoch):
+		return r.judgeMovedReplica(view, id, f, now)
+	case !r.copies.isKeptForGroup(id, r.group, view.Epoch):
 		return stays
 	}
 	end, known := r.unpinned[id]
@@ -125,10 +182,10 @@ func (r *Replicator) judgeReplica(id content.ID, f replicaFate, now time.Time) v
 		end = ending{r.estimateUnpinTime(f.endedAt, now), f.removal}
 		r.unpinned[id] = end
 	}
-	r.Copies.setEntrusted(id, f.move == entrusted)
+	r.copies.setEntrusted(id, f.move == entrusted)
 
-	isDiscarded := f.isDiscarded || (f.lookup == "" && len(r.Discards.listDiscards(id)) > 0)
-	hasExpired := f.fate == ended && now.Sub(end.at) >= r.Regret
+	isDiscarded := f.isDiscarded || (f.lookup == "" && len(r.discards.listDiscards(id)) > 0)
+	hasExpired := f.fate == ended && now.Sub(end.at) >= r.regret
 	switch {
 	case f.fate == lastComplete:
 		return stays
@@ -140,12 +197,55 @@ func (r *Replicator) judgeReplica(id content.ID, f replicaFate, now time.Time) v
 	return staysIfRoom
 }
 
-func (r *Replicator) judgeMovedReplica(id content.ID, f replicaFate, now time.Time) verdict {
-	place, _ := r.View.Plan.Place(id)
-	if slices.Contains(place.Holders, r.Self) || f.lookup != "" || !r.prover.checkOrRequestProofs(r.View.Plan, id, now) {
+func (r *Releaser) judgeMovedReplica(view View, id content.ID, f replicaFate, now time.Time) verdict {
+	place, _ := view.Plan.Place(id)
+	if slices.Contains(place.Holders, r.self) || f.lookup != "" || !r.prover.checkOrRequestProofs(view.Plan, id, now) {
 		return stays
 	}
 	return goesNow
+}
+
+// estimateUnpinTime returns the time at which content was unpinned or replaced. Normally this is now, because this member
+// has just noticed the change. After a start, the change can be long ago. Then its time is logged, which comes from the
+// leader's clock and may be wrong. So the replica stays for at least regretLeast.
+func (r *Releaser) estimateUnpinTime(logged, now time.Time) time.Time {
+	if r.HasJudged() || logged.IsZero() {
+		return now
+	}
+	return now.Add(-min(max(now.Sub(logged), 0), r.regret-regretLeast))
+}
+
+// forgetPinnedEndings stops counting content as unpinned if it was pinned again, or deleted.
+func (r *Releaser) forgetPinnedEndings(view View) {
+	for id := range r.unpinned {
+		if view.isPinned(id) || !r.copies.Has(id) {
+			delete(r.unpinned, id)
+			r.copies.setEntrusted(id, false)
+		}
+	}
+}
+
+func (r *Releaser) setAwaitingSuccessor(ids map[content.ID]bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.awaiting = ids
+}
+
+// awaitsSuccessor reports whether a replica is the last complete version of its name.
+func (r *Releaser) awaitsSuccessor(id content.ID) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.awaiting[id]
+}
+
+// listDamagedVersions returns the damaged replicas that are kept for this group without a pin.
+func (r *Releaser) listDamagedVersions(have map[content.ID]share.Held) (ids []content.ID) {
+	for id := range r.unpinned {
+		if have[id].Damaged {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // remover carries out the deletions that the rules above and those of Room allow. It has no state.
@@ -170,47 +270,4 @@ func (rm *remover) releaseReplica(ctx context.Context, id content.ID) {
 	}
 	rm.copies.Drop(ctx, id)
 	rm.forgetProof(id)
-}
-
-// estimateUnpinTime returns the time at which content was unpinned or replaced. Normally this is now, because this member
-// has just noticed the change. After a start, the change can be long ago. Then its time is logged, which comes from the
-// leader's clock and may be wrong. So the replica stays for at least regretLeast.
-func (r *Replicator) estimateUnpinTime(logged, now time.Time) time.Time {
-	if r.HasJudged() || logged.IsZero() {
-		return now
-	}
-	return now.Add(-min(max(now.Sub(logged), 0), r.Regret-regretLeast))
-}
-
-// forgetPinnedEndings stops counting content as unpinned if it was pinned again, or deleted.
-func (r *Replicator) forgetPinnedEndings() {
-	for id := range r.unpinned {
-		if r.View.isPinned(id) || !r.Copies.Has(id) {
-			delete(r.unpinned, id)
-			r.Copies.setEntrusted(id, false)
-		}
-	}
-}
-
-func (r *Replicator) setAwaitingSuccessor(ids map[content.ID]bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.awaiting = ids
-}
-
-// awaitsSuccessor reports whether a replica is the last complete version of its name.
-func (r *Replicator) awaitsSuccessor(id content.ID) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.awaiting[id]
-}
-
-// listDamagedVersions returns the damaged replicas that are kept for this group without a pin.
-func (r *Replicator) listDamagedVersions(have map[content.ID]share.Held) (ids []content.ID) {
-	for id := range r.unpinned {
-		if have[id].Damaged {
-			ids = append(ids, id)
-		}
-	}
-	return ids
 }

@@ -5,11 +5,21 @@
 // It does not decide what is pinned or which member stores it. That is in the group's state,
 // coord/internal/state/pinset.
 //
-// Start reading with Replicator and its method reconcileStore in this file. Each group has one Replicator. report.go
-// finds the differences between the plan and the disk, and informs the leader. fetch.go, scrub.go, prove.go
-// and release.go act on them. versions.go knows the earlier versions of names. thinning.go decides which of them stay, with
-// first.go and discard.go. room.go and loans.go make room for a pin, and review.go moves versions with their names.
-// standin.go and volunteer.go store pins that the plan assigns to others.
+// Start reading with Replicator and its method reconcileStore in this file. Each group has one Replicator, which
+// consists of these parts:
+//
+//	Reporter      report.go      informs the leader of the differences between the plan and the disk
+//	Fetcher       fetch.go       downloads pins; Problems in problems.go has the failures
+//	Volunteer     volunteer.go   chooses pins that the plan assigns to others, also in standin.go
+//	Room          room.go        makes room for a pin, also in loans.go
+//	Scrubber      scrub.go       verifies and repairs replicas
+//	prover        prove.go       asks other members to prove theirs
+//	Labels        purpose.go     records why a replica is kept; versions.go knows the earlier versions of names from that
+//	Reviewer      review.go      moves versions with their names
+//	versionJudge  fates.go       decides which versions stay, with thinning.go and first.go
+//	Discards      discard.go     has a person's requests to delete; Deletions in deletions.go remembers them
+//	Releaser      release.go     deletes replicas
+//
 // Inventory in store.go is shared by all groups: it has the store and its content.
 package replica
 
@@ -18,8 +28,6 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -79,7 +87,8 @@ type Member interface {
 }
 
 // Replicator keeps this member's replicas as the group plans them. Each step compares the state with the
-// store, starts downloads and deletions, and reports differences to the leader.
+// store, starts downloads and deletions, and reports differences to the leader. Its parts do that work, and
+// none of them knows the Replicator.
 //
 // Replicas are made and deleted in the order below. After a crash, the next step continues where the last one
 // has stopped.
@@ -92,32 +101,24 @@ type Replicator struct {
 	// View is that of the last step. Only the goroutine that runs runReconcileLoop uses it.
 	View View
 
-	Reporter  *Reporter
-	prover    *prover
+	// These parts keep records for the others:
 	Labels    *Labels
 	Deletions *Deletions
 	Discards  *Discards
 	Problems  *Problems
+
+	// These parts decide and act:
+	Reporter  *Reporter
 	Scrubber  *Scrubber
 	Volunteer *Volunteer
 	Reviewer  *Reviewer
-	remover   *remover
 	Room      *Room
 	Fetcher   *Fetcher
+	Releaser  *Releaser
+	prover    *prover
 	judge     *versionJudge
 
 	wake signal // a step is needed
-
-	unpinned map[content.ID]ending
-	released time.Time // time of the last check for replicas to delete
-
-	pinnedVersions int // number of replicas that stay as pinnedversions.go describes
-
-	hasJudged atomic.Bool // see HasJudged
-
-	mu       sync.Mutex
-	awaiting map[content.ID]bool // guarded by mu: see awaitsSuccessor
-
 }
 
 // Open reads the store, and retries until it succeeds. It returns nil if ctx ends first.
@@ -136,25 +137,27 @@ func Open(ctx context.Context, c Config) *Replicator {
 	}
 
 	c.Regret = cmp.Or(c.Regret, RegretFor)
-	r := &Replicator{
-		Config:   c,
-		wake:     newSignal(),
-		unpinned: map[content.ID]ending{},
-	}
+	return newReplicator(c)
+}
 
-	r.Reporter = newReporter(c, r.wake)
-	r.prover = newProver(c, r.Reporter.Accuse, r.wake)
+// newReplicator connects the parts. Each one uses only parts that are made before it.
+func newReplicator(c Config) *Replicator {
+	r := &Replicator{Config: c, wake: newSignal()}
 	r.Labels = newLabels(c)
 	r.Deletions = openDeletions(c)
 	r.Discards = newDiscards(c.Copies, r.wake)
 	r.Problems = newProblems()
+
+	r.Reporter = newReporter(c, r.wake)
+	r.prover = newProver(c, r.Reporter.Accuse, r.wake)
 	r.Scrubber = newScrubber(c, r.Labels, r.Problems, r.wake)
 	r.Volunteer = newVolunteer(c, r.Problems, r.wake)
 	r.Reviewer = newReviewer(c, r.Labels, r.Deletions)
-	r.remover = newRemover(c, r.prover.forgetProof)
-	r.Room = openRoom(c, r.Labels, r.remover, r.Reviewer.copying.decline)
+
+	r.Room = openRoom(c, r.Labels, newRemover(c, r.prover.forgetProof), r.Reviewer.copying.decline)
 	r.Fetcher = newFetcher(c, r.Problems, r.Volunteer, r.Room, r.Reviewer.copying.giveWay, r.wake)
 	r.judge = newVersionJudge(c, r.Labels, r.Deletions, r.Discards, r.prover, &r.Reviewer.reviews)
+	r.Releaser = newReleaser(c, r.judge, r.Room, r.Fetcher)
 	return r
 }
 
@@ -250,7 +253,7 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 	isStateNew := r.View.State == nil || r.View.State.Index() != state.Index()
 	r.View = View{State: state, Plan: plan, Epoch: EpochOfState(state)}
 	r.Fetcher.queueDueDownloads(incomplete, now)
-	r.forgetPinnedEndings()
+	r.Releaser.forgetPinnedEndings(r.View)
 	if isStateNew {
 		r.Deletions.forgetOutdatedDeletions(state)
 	}
@@ -264,19 +267,19 @@ func (r *Replicator) reconcileStore(ctx context.Context) (settled bool, took tim
 			d.drop = append(d.drop, id)
 		}
 	}
-	r.deleteUnneededReplicas(ctx, d.drop, now) // before the downloads, which may need the space
+	r.Releaser.deleteUnneededReplicas(ctx, r.View, d.drop, now) // before the downloads, which may need the space
 	r.Fetcher.retryWithMoreRoom()
 	r.Fetcher.startFetches(ctx, r.View)
 
 	d.spare = slices.DeleteFunc(d.spare, func(id content.ID) bool { return !r.prover.checkOrRequestProofs(r.View.Plan, id, now) })
 	r.Reporter.reportChangesToLeader(ctx, r.Raft.Leader(), d, now)
-	r.Scrubber.setRepairQueue(append(d.repair, r.listDamagedVersions(have)...))
+	r.Scrubber.setRepairQueue(append(d.repair, r.Releaser.listDamagedVersions(have)...))
 
 	r.Reviewer.setAwaitsPins(r.Problems.isAnyUntried(d.missing))
 	r.Reporter.noteLeader(r.Raft.Leader())
 
 	differences := len(d.missing) + len(d.gone) + len(d.stored) + len(d.spare) + len(d.repair)
-	settled = differences == 0 && len(d.drop) <= len(r.unpinned)+r.pinnedVersions
+	settled = differences == 0 && len(d.drop) <= r.Releaser.countKept()
 	return settled, took
 }
 
@@ -289,4 +292,31 @@ func (r *Replicator) AddDiskState(x *report.Holding, state *pinset.State, pin pi
 	MarkIfDiskFull(x, pin.Size, free)
 
 	r.Problems.addRefusalTo(x, pin.ID)
+}
+
+// ListVersionsByHealth returns the versions of a name of which this member has an intact or a damaged replica, newest first.
+func (r *Replicator) ListVersionsByHealth(state *pinset.State, lookup string) (intact, damaged []report.Version) {
+	history := state.History(lookup)
+	removal := findRemoval(history)
+	stored := r.judge.listStored(state, lookup, nil)
+
+	for _, v := range stored {
+		isGone := r.Deletions.isDeletedAtOnce(lookup, history, v) && !r.Releaser.awaitsSuccessor(v.ID)
+		if isGone {
+			continue // another name may still keep the replica
+		}
+
+		version := report.Version{
+			Binding:   v.Binding,
+			Original:  r.Labels.findOriginal(state, v.Binding),
+			IsRemoved: v.isDeleted || v.Index < removal.Index,
+			IsFirst:   v.isFirst && !r.IsSecondName(lookup),
+		}
+		if x, _ := r.Copies.Replica(v.ID); x.Damaged {
+			damaged = append(damaged, version)
+		} else {
+			intact = append(intact, version)
+		}
+	}
+	return intact, damaged
 }

@@ -142,33 +142,6 @@ func (lb *Labels) findLabels(state *pinset.State, id content.ID) (labels []label
 	return labels
 }
 
-// ListVersionsByHealth returns the versions of a name of which this member has an intact or a damaged replica, newest first.
-func (r *Replicator) ListVersionsByHealth(state *pinset.State, lookup string) (intact, damaged []report.Version) {
-	history := state.History(lookup)
-	removal := findRemoval(history)
-	stored := r.judge.listStored(state, lookup, nil)
-
-	for _, v := range stored {
-		isGone := r.Deletions.isDeletedAtOnce(lookup, history, v) && !r.awaitsSuccessor(v.ID)
-		if isGone {
-			continue // another name may still keep the replica
-		}
-
-		version := report.Version{
-			Binding:   v.Binding,
-			Original:  r.Labels.findOriginal(state, v.Binding),
-			IsRemoved: v.isDeleted || v.Index < removal.Index,
-			IsFirst:   v.isFirst && !r.IsSecondName(lookup),
-		}
-		if x, _ := r.Copies.Replica(v.ID); x.Damaged {
-			damaged = append(damaged, version)
-		} else {
-			intact = append(intact, version)
-		}
-	}
-	return intact, damaged
-}
-
 // findOriginal returns the modes and times with which a replica got this binding.
 func (lb *Labels) findOriginal(state *pinset.State, b pinset.Binding) string {
 	for _, l := range lb.findLabels(state, b.ID) {
