@@ -74,7 +74,7 @@ func (s *schemas) describe(typ reflect.Type, f reflect.StructField, schema objec
 }
 
 // alsoPlain lists the events that also occur without the field "event", in a list or inside another object.
-var alsoPlain = []string{"Neighbor", "ServingLink", "Error", "Drained", "Added", "FollowedDir", "SyncedDir"}
+var alsoPlain = []string{"LastAudience", "Neighbor", "ServingLink", "Error", "Drained", "Added", "FollowedDir", "SyncedDir"}
 
 // negative lists the integers that may be negative.
 var negative = map[string]bool{"ServingLink.Size": true, "Hit.Size": true, "Candidate.Size": true}
