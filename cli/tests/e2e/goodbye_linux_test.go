@@ -24,7 +24,7 @@ func TestOnlyCtrlCSaysGoodbye(t *testing.T) {
 			add := ann.Serve(t, "add", "film", "--max-up", "200K")
 
 			get := bob.Start(t, "get", "film", "--peer", add.Addr(t))
-			get.Await(t, "data", func(e lab.Event) bool { return e.Text("phase") == "fetching" && e["peers"] != nil })
+			get.Await(t, "data", func(e lab.Event) bool { return e.Text("phase") == "fetching" && e.Number("done") > 0 })
 			add.End(t, signal)
 
 			note := get.Await(t, "a note about the wait", func(e lab.Event) bool { return strings.Contains(e.Text("message"), ": waiting") })

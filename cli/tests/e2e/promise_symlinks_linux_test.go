@@ -107,7 +107,7 @@ func TestRealTreesArriveAsTheyAre(t *testing.T) {
 	for _, tree := range []struct{ dir, program string }{
 		{dir: "/usr/lib/git-core"},
 		{dir: "/usr/share/zoneinfo"},
-		{dir: "../page", program: "node_modules/.bin/tsc"}, // npm ci installs it
+		{dir: "../../page", program: "node_modules/.bin/tsc"}, // npm ci installs it
 	} {
 		for _, w := range []*way{byAdd, byPin} {
 			t.Run(filepath.Base(tree.dir)+"/"+w.name, func(t *testing.T) {

@@ -246,7 +246,6 @@ func (w *household) showAlbumToGuest(t *testing.T) {
 	ann.daemon.End(t, syscall.SIGTERM)
 	ann.start(t)
 	ann.turn().Reload()
-	ann.press("Show a link instead")
 	link := ann.readField(token)
 	guest.turn().Open("about:blank")
 	w.b.Open(link)

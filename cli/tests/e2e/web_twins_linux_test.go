@@ -137,12 +137,12 @@ func TestTwinsOfAShareStay(t *testing.T) {
 	}, share, link)
 
 	lab.WriteRandom(t, path, 2000, "edited")
-	w.ann.peer.Run(t, "verify", path) // notices the edit
+	w.ann.pressAll("People", "Sharing") // the files of shares are looked at when the list is opened
 	w.check(w.press(row, "Share again…", "Share"), share)
 
 	moved := w.ann.path("moved")
 	lab.NoError(t, os.Rename(path, moved))
-	w.ann.peer.Run(t, "verify", path)
+	w.ann.pressAll("People", "Sharing")
 	w.check(func() {
 		w.press(row, "Find it…")()
 		typePath(w.ann.turn(), moved)

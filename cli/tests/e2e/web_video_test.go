@@ -141,4 +141,6 @@ func checkPlaysFromLink(b *lab.Chromium, host *lab.Peer, film string) {
 	b.Await("the film's length", `document.querySelector('video')?.duration === `+fmt.Sprint(filmSeconds))
 	b.Run(`document.querySelector('video').currentTime = 40`)
 	b.Await("what is there", `!document.querySelector('video').seeking && document.querySelector('video').readyState >= 2`)
+	b.Open("about:blank") // the end of the link would cut the film's download
+	b.Await("the empty page", `location.href === 'about:blank'`)
 }
