@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/internal/fault"
@@ -235,6 +236,7 @@ func TestFileThatNeverRestsFailsAlone(t *testing.T) {
 			rewrite := func() { w.writeDocument(filepath.Join(ann.dir, "docs/db"), 4<<20) } // more than the sender reads ahead
 			rewrite()
 			c := w.launch(ann, fmt.Sprint("pin docs --replicas 1 --wait=", waits))
+			synctest.Wait() // a pin that reads the first part of a rewrite gets a file that is small enough to be copied
 			w.waitFor("a copy", func() bool {
 				rewrite()
 				time.Sleep(2 * time.Second)
