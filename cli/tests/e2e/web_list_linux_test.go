@@ -249,6 +249,5 @@ func (w *household) showAlbumToGuest(t *testing.T) {
 	link := ann.readField(token)
 	guest.turn().Open("about:blank")
 	w.b.Open(link)
-	guest.press("Continue without encryption")
-	guest.sees("This link works until {}.")
+	guest.sees("This link works until {}.") // he is still logged in
 }

@@ -47,8 +47,13 @@ export function takeLoginCode() {
   return opened
 }
 
-/** forgetLogin deletes the key, and goes to the login page. */
-export function forgetLogin() {
+/**
+ * logOut ends the login with a request, deletes the key, and goes to the login page.
+ * @param {() => Promise<unknown>} request
+ */
+export async function logOut(request) {
+  leaving = true // another request may be refused first, and would leave the page before the key is deleted
+  await request().finally(() => { leaving = false })
   localStorage.removeItem(item)
   showLogin()
 }

@@ -5,7 +5,7 @@ import { browse } from './browse.js'
 import { $, act, ask, h, setText, tell } from './dom.js'
 import { loadHere, setFolder } from './here.js'
 import { languages, t } from './lang.js'
-import { forgetLogin } from './session.js'
+import { logOut } from './session.js'
 import { setAlias, visible, whoAll } from './text.js'
 import { said } from './words.js'
 
@@ -32,10 +32,7 @@ export function start() {
   for (const name of [...rates, 'bootstrap']) field(name).addEventListener('input', () => edited.add(name))
   $('restart').addEventListener('click', act(() => ask(t.restartAsk, t.restartMeans, t.restart, () => post('restart'))))
   $('quit-top').addEventListener('click', act(() => ask(t.quitAsk, t.quitMeans, t.quit, () => post('quit'))))
-  $('logout').addEventListener('click', act(async () => {
-    await post('logout')
-    forgetLogin()
-  }))
+  $('logout').addEventListener('click', act(() => logOut(() => post('logout'))))
 }
 
 // parseRate returns the bytes per second in a text that the browser has checked against rateForm. An empty text is 0.
