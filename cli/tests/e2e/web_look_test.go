@@ -126,6 +126,9 @@ return brief(seen.filter(e => e.matches('button, a:not(.text-box a), input:not([
 	.map(e => ({ e, r: e.getBoundingClientRect() })).filter(x => x.r.height < least || x.r.width < least)
 	.map(x => ({ e: x.e, why: x.r.width + ' by ' + x.r.height })))`},
 
+	{"no room for the name of a row", `
+return brief(seen.filter(e => e.matches('.head > .text') && e.offsetWidth < 110).map(e => ({ e, why: e.offsetWidth })))`},
+
 	{"headings that skip a level", `
 let last = dialog ? 1 : 0
 return brief(seen.filter(e => e.matches('h1, h2, h3, h4')).filter(e => {
