@@ -108,6 +108,8 @@ func TestScripts(t *testing.T) {
 				return os.Geteuid() == 0, nil
 			case "offline":
 				return console.IsOffline(), nil
+			case "slow":
+				return testset.RunsSlow(), nil
 			case "long":
 				return !testset.Quick(), nil
 			}

@@ -24,6 +24,8 @@ jobs:
         with:
           go-version: "1.27"
       - run: go test ./...
+        env:
+          TESTS: slow
 
   checks:
     env:

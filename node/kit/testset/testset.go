@@ -1,6 +1,7 @@
 // Package testset chooses the tests that run, by the environment variable TESTS:
 //
 //	go test ./...              the quick set: needs neither root, a network nor other programs
+//	TESTS=slow go test ./...   also the tests that only need more processor time; the landing check runs these
 //	TESTS=long go test ./...   also the long set: network namespaces, browsers, real clocks
 //	TESTS=soak go test ./coord -run TestSimulation   one test at its full length, for minutes or hours
 //
@@ -31,6 +32,17 @@ func Long(t testing.TB, reason string) {
 	}
 }
 
+// Slow puts a test into the long set only because it needs more than 0.3 s of processor time. It also runs with TESTS=slow.
+func Slow(t testing.TB) {
+	t.Helper()
+	if !RunsSlow() {
+		t.Skip("runs with TESTS=slow: needs much processor time")
+	}
+}
+
+// RunsSlow reports whether the tests that call Slow run.
+func RunsSlow() bool { return selectedTestSet() != "" }
+
 // Simulation is like Long, for a test that computes for seconds in virtual time. The test runs alone, because tests on the
 // real clock would miss their timeouts beside it. Except with TESTS=soak it uses one processor, which saves a quarter of
 // the processor time.
@@ -52,8 +64,8 @@ func SoakOnly(t testing.TB, reason string) {
 	}
 }
 
-// Quick reports whether only the quick set runs.
-func Quick() bool { return selectedTestSet() == "" }
+// Quick reports whether only the quick set runs, with or without the slow tests.
+func Quick() bool { return selectedTestSet() == "" || selectedTestSet() == "slow" }
 
 // Soak reports whether tests run at their full length.
 func Soak() bool { return selectedTestSet() == "soak" }
@@ -167,8 +179,8 @@ func runsOnlyTests() bool {
 func selectedTestSet() string {
 	level := os.Getenv("TESTS")
 	switch level {
-	case "", "long", "soak":
+	case "", "slow", "long", "soak":
 		return level
 	}
-	panic(fmt.Sprintf("TESTS=%s: want long or soak", level))
+	panic(fmt.Sprintf("TESTS=%s: want slow, long or soak", level))
 }

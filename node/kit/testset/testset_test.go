@@ -15,7 +15,7 @@ func TestVariableChoosesTheSet(t *testing.T) {
 		tests      string
 		long, soak bool
 		count      int
-	}{{"", false, false, 1}, {"long", true, false, 2}, {"soak", true, true, 3}} {
+	}{{"", false, false, 1}, {"slow", false, false, 1}, {"long", true, false, 2}, {"soak", true, true, 3}} {
 		t.Setenv("TESTS", c.tests)
 		ran := false
 		soaked := false
@@ -30,6 +30,20 @@ func TestVariableChoosesTheSet(t *testing.T) {
 		}
 		if got := Count(1, 2, 3); got != c.count {
 			t.Errorf("TESTS=%s: Count(1, 2, 3) = %d, want %d", c.tests, got, c.count)
+		}
+	}
+}
+
+func TestSlowTestsRunInAllSetsButTheQuickOne(t *testing.T) {
+	for tests, want := range map[string]bool{"": false, "slow": true, "long": true, "soak": true} {
+		t.Setenv("TESTS", tests)
+		ran := false
+		t.Run("tests="+tests, func(t *testing.T) {
+			Slow(t)
+			ran = true
+		})
+		if ran != want {
+			t.Errorf("TESTS=%s: a slow test runs: %v, want %v", tests, ran, want)
 		}
 	}
 }

@@ -59,5 +59,5 @@ func readReasons(results io.Reader) (map[testID]string, error) {
 }
 
 func isOfLongerSet(reason string) bool {
-	return strings.HasPrefix(reason, "runs with TESTS=") || strings.HasPrefix(reason, "[!long]")
+	return strings.HasPrefix(reason, "runs with TESTS=") || strings.HasPrefix(reason, "[!long]") || strings.HasPrefix(reason, "[!slow]")
 }
