@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/spf13/cobra"
 
 	"github.com/p2pshare/p2pshare/cli/internal/fault"
@@ -32,6 +33,7 @@ func runCommand(t *testing.T, args ...string) string {
 // TestNohupIsKept runs in a separate process, because signal.Ignore can't be undone, and the processes of
 // other tests would inherit it.
 func TestNohupIsKept(t *testing.T) {
+	testset.Slow(t)
 	const own = "P2PSHARE_TEST_NOHUP"
 	if os.Getenv(own) == "" {
 		cmd := exec.Command(os.Args[0], "-test.run=^TestNohupIsKept$")

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/state/pinset"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
@@ -132,6 +133,7 @@ func isRefusal(err error, why Refusal) bool {
 }
 
 func TestRecoveryKeepsMembersThatAnswer(t *testing.T) {
+	testset.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 5)
 		id := w.createGroup(5)[0].ID()

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -39,6 +40,7 @@ func (w *world) isRefreshed(c *Coord, g *Group) bool {
 }
 
 func TestFollowerServesCachedAnswersWithAge(t *testing.T) {
+	testset.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 4)
 		groups := w.createGroup(3)

@@ -16,6 +16,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/p2pshare/p2pshare/coord/internal/state/raftlog"
 	"github.com/p2pshare/p2pshare/coord/internal/wire"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 )
 
 const (
@@ -229,6 +230,7 @@ func (g *slowGroup) awaitLongMessage() (found *slowStream) {
 }
 
 func TestMemberCatchesUpAt64Kbit(t *testing.T) {
+	testset.Slow(t)
 	for name, c := range map[string]struct {
 		needsSnapshot, makesQuorum bool
 	}{
@@ -296,6 +298,7 @@ func TestMemberCatchesUpAt64Kbit(t *testing.T) {
 }
 
 func TestLeaderThatDiesDuringASnapshotIsReplaced(t *testing.T) {
+	testset.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		g := newSlowGroup(t, 300, true)
 		g.startSlowMember()
@@ -317,6 +320,7 @@ func TestLeaderThatDiesDuringASnapshotIsReplaced(t *testing.T) {
 }
 
 func TestFormerLeaderEndsItsSnapshot(t *testing.T) {
+	testset.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		g := newSlowGroup(t, 300, true)
 		g.startSlowMember()
@@ -333,6 +337,7 @@ func TestFormerLeaderEndsItsSnapshot(t *testing.T) {
 }
 
 func TestMemberThatDiesDuringASnapshotHoldsNoStream(t *testing.T) {
+	testset.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		g := newSlowGroup(t, 300, true)
 		g.startSlowMember()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/internal/state/record"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 )
 
 // expectVoters waits until a peer sees exactly these voters, and checks that they stay.
@@ -50,6 +51,7 @@ func (w *world) passLeadTo(groups []*Group, want int) {
 }
 
 func TestAdminVotesAloneAfterTheLossOfAThirdVoter(t *testing.T) {
+	testset.Slow(t)
 	for _, how := range []string{"leave", "remove", "revoke"} {
 		for leader := range 3 {
 			synctest.Test(t, func(t *testing.T) {
@@ -165,6 +167,7 @@ func TestVotersThatLoseTheirVotesAtOnceLeaveOne(t *testing.T) {
 }
 
 func TestSuccessorVotesBeforeAVoterGoes(t *testing.T) {
+	testset.Slow(t)
 	for _, how := range []string{"leave", "remove", "revoke"} {
 		for _, leader := range []int{0, 2} {
 			synctest.Test(t, func(t *testing.T) {
@@ -236,6 +239,7 @@ func TestOneVoterLasts(t *testing.T) {
 }
 
 func TestRemovalAndRecoveryDoNotKeepOneVoter(t *testing.T) {
+	testset.Slow(t)
 	for _, how := range []string{"remove", "recover"} {
 		synctest.Test(t, func(t *testing.T) {
 			t.Log(how)
@@ -268,6 +272,7 @@ func TestRemovalAndRecoveryDoNotKeepOneVoter(t *testing.T) {
 }
 
 func TestSleeperFollowsAVoterThatHasReplacedTheOnlyOne(t *testing.T) {
+	testset.Slow(t)
 	for _, witness := range []string{"an admin", "most members"} {
 		synctest.Test(t, func(t *testing.T) {
 			t.Log(witness)
@@ -299,6 +304,7 @@ func TestSleeperFollowsAVoterThatHasReplacedTheOnlyOne(t *testing.T) {
 
 // The sleeper and the successor are a majority, although the sleeper has never heard of the successor's vote.
 func TestSleeperElectsASuccessor(t *testing.T) {
+	testset.Slow(t)
 	for _, joins := range []string{"before the sleep", "during the sleep", "again during the sleep"} {
 		synctest.Test(t, func(t *testing.T) {
 			t.Log(joins)

@@ -224,6 +224,7 @@ func TestJoinWaitsForAnElection(t *testing.T) {
 
 // The log of the group begins with the founder as its only voter. That vote is void for a founder that has forgotten its log.
 func TestFounderDoesNotLeadWhileItReceivesTheOldLog(t *testing.T) {
+	testset.Slow(t)
 	for _, how := range []string{"joins again", "has lost its log"} {
 		synctest.Test(t, func(t *testing.T) {
 			t.Log(how)

@@ -11,6 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord"
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -82,6 +83,7 @@ func TestProgramKeepsTheNameOfAPin(t *testing.T) {
 }
 
 func TestProgramPinsReplacesAndRestoresAFolder(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	nas, ann := startOffice(t)
 	first, err := ann.pinLetter("draft", false)

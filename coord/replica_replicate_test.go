@@ -413,6 +413,7 @@ func TestDrainMovesReplicas(t *testing.T) {
 }
 
 func TestQuotaIsKeptAndRoomIsUsed(t *testing.T) {
+	testset.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3)
 		g := w.createGroup(3)[0] // 1 GiB each
@@ -487,6 +488,7 @@ func TestHealth(t *testing.T) {
 // TestUnavailableContentCausesNoBusyLoop checks that unavailable content is retried about once a second in
 // total. Meanwhile available content is downloaded, and the rest when it becomes available.
 func TestUnavailableContentCausesNoBusyLoop(t *testing.T) {
+	testset.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		g := w.createGroup(1)[0]

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
@@ -45,6 +46,7 @@ func newStandInTest(t *testing.T, before func(s *simulation)) (s *simulation, pi
 func (s *simulation) storeAt(i int) *fakeStore { return s.stores.store(s.peers[i].n.ID()) }
 
 func TestStandInWithoutRoomLeavesItToTheNext(t *testing.T) {
+	testset.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		s, pin, holder, reserve := newStandInTest(t, func(*simulation) {})
 		s.storeAt(reserve[0]).setFull(true)

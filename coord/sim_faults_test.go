@@ -76,6 +76,7 @@ func TestLeaderWhoseDiskHangsIsReplacedAndComesBack(t *testing.T) {
 }
 
 func TestLeaderWhoseDiskHangsForAnHourWaits(t *testing.T) {
+	testset.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		s, groups, lead := newFaultTest(t)
 		s.disks[lead].setHang(true)
@@ -99,6 +100,7 @@ func TestLeaderWhoseDiskHangsForAnHourWaits(t *testing.T) {
 }
 
 func TestOnlyVoterWaitsForItsDisk(t *testing.T) {
+	testset.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newSimulation(t, 2, rand.New(rand.NewPCG(1, 1)), true)
 		s.id = s.createGroup(1)[0].ID()

@@ -19,6 +19,7 @@ import (
 //	TESTS=soak go test ./coord -run TestLaptops -timeout 1h     1,000 histories
 //	go test ./coord -run TestLaptops -v -args -seed 17          one history, with its steps
 func TestLaptops(t *testing.T) {
+	testset.Slow(t)
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}

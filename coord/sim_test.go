@@ -36,6 +36,7 @@ var seed = flag.Uint64("seed", 0, "simulate this seed alone")
 //	TESTS=soak go test ./coord -run 'TestSimulation$' -timeout 1h     200 seeds
 //	go test ./coord -run 'TestSimulation$' -args -seed 17              one seed
 func TestSimulation(t *testing.T) {
+	testset.Slow(t)
 	if testing.Short() {
 		t.Skip("takes 10 s")
 	}

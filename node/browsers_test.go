@@ -187,6 +187,7 @@ func TestBrowserAddrsLeadThroughTheRelay(t *testing.T) {
 
 // TestIdleListenerNeedsLittleMemory compares peers that accept web pages with others that do not.
 func TestIdleListenerNeedsLittleMemory(t *testing.T) {
+	testset.Slow(t)
 	const peers = 8
 	used := func() int {
 		runtime.GC()

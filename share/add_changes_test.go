@@ -175,6 +175,7 @@ func writeNumberedFiles(t *testing.T, dir, data string, count int) {
 }
 
 func TestAddAfterOneEditWritesFewPages(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	l := openUnsynced(t)
 	dir := t.TempDir()

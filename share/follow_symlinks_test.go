@@ -61,6 +61,7 @@ func TestFollowChangesLinks(t *testing.T) {
 
 // TestFollowRandomLinks lets the publisher turn a few paths into files, directories and links again and again.
 func TestFollowRandomLinks(t *testing.T) {
+	testset.Slow(t)
 	simulateFollowingLinks(t, func(t *testing.T, f *following) {
 		seed := testset.Seed()
 		random := rand.New(rand.NewPCG(seed, 0))

@@ -214,6 +214,7 @@ func TestHoldResumes(t *testing.T) {
 }
 
 func TestHoldsOfOverlappingContentsAtOnce(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	sharer, _ := startPeer(t, node.Config{})
 	holder, _ := startPeer(t, node.Config{})

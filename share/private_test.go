@@ -16,6 +16,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/download"
 	"github.com/p2pshare/p2pshare/share/internal/store/access"
@@ -90,6 +91,7 @@ func (l *Library) waysOut(t *testing.T, name names.Name, id content.ID, from acc
 // directory. Another peer then requests them from the friend: at once, after a scan, after the share was
 // removed, and after a restart.
 func TestPrivateStaysPrivate(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	owner, _ := startPeer(t, node.Config{})
 	home := t.TempDir()

@@ -161,6 +161,7 @@ func (p *testPeer) get(t *testing.T, what string, o GetOptions) (Got, error) {
 }
 
 func TestGetByNameIDAndLinkBringsTheSharedBytes(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	net := startNetwork(t, 2)
 	sharer, getter := net[1], net[2]

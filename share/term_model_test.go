@@ -30,6 +30,7 @@ import (
 // TestEverybodyGetsWhatWasPromised lets Ann do random things, and keeps a list of what her screens have promised. After each
 // step, all kinds of peers ask for all files in all ways. The name of a subtest is its seed.
 func TestEverybodyGetsWhatWasPromised(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	seeds := 12
 	if testset.Soak() {

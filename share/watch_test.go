@@ -241,6 +241,7 @@ func readByProcess(t *testing.T) (n int64) {
 
 // The kernel's counter confirms that moves alone read nothing.
 func TestWatchReadsNothingThatWasMoved(t *testing.T) {
+	testset.Slow(t)
 	const files, size = 64, 1 << 20
 	one := t.TempDir()
 	for i := range files {

@@ -13,6 +13,7 @@ import (
 )
 
 func TestNodesFindEachOthersKeys(t *testing.T) {
+	testset.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		nodes := New(t, 12)
 		stop := Run(t, nodes)

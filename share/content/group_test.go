@@ -54,6 +54,7 @@ func useKernel(t testing.TB, k wide.Kernel) {
 }
 
 func TestIDEqualsBlake3OfTheWhole(t *testing.T) {
+	testset.Slow(t)
 	for _, k := range wide.Supported() {
 		t.Run(k.String(), func(t *testing.T) {
 			useKernel(t, k)
@@ -92,6 +93,7 @@ func testIDEqualsBlake3OfTheWhole(t *testing.T) {
 }
 
 func TestVectors(t *testing.T) {
+	testset.Slow(t)
 	f, err := os.Open("testdata/vectors.txt")
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
@@ -167,6 +168,7 @@ func TestWriterReportsErrors(t *testing.T) {
 }
 
 func TestEachFlippedBitIsFound(t *testing.T) {
+	testset.Slow(t)
 	k := NewKey()
 	data := sealed(t, k, sharetest.Bytes(100, "plain"))
 	for i := range 8 * len(data) {

@@ -8,11 +8,13 @@ import (
 
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
 	"github.com/p2pshare/p2pshare/cli/internal/control/groups"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
 // Only one member leads, and only one has the original files. The others must not show less.
 func TestPinLooksTheSameOnEveryMember(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	o := startOffice(t)
 	dir, _ := writeTaxes(t, o.ann.dir)

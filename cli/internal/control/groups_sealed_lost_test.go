@@ -36,6 +36,7 @@ func (o *office) lose(t *testing.T, path string) (lost content.ID) {
 }
 
 func TestLostSealedPinIsPinnedAgain(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	o := startOffice(t)
 	_, owner := newOwner(t)

@@ -112,6 +112,7 @@ func staged(t *testing.T, p *running) []string {
 }
 
 func TestSealedPinIsReadByItsReaders(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	o := startOffice(t)
 	dir, files := writeTaxes(t, o.ann.dir)

@@ -11,6 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
 	"github.com/p2pshare/p2pshare/cli/internal/control/jobs"
 	"github.com/p2pshare/p2pshare/cli/internal/control/offers"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 )
@@ -117,6 +118,7 @@ func (d *slowDownload) listParts() (parts []string) {
 }
 
 func TestStopAndDeleteRemovesOnlyTheDownloadsParts(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	sendFile := func(d *slowDownload) {
 		d.send("talk.mp4")
@@ -180,6 +182,7 @@ func (d *slowDownload) awaitNoTransfer() {
 }
 
 func TestPlainCancelKeepsThePartOfAnOffer(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	d := newSlowDownload(t)
 	d.send("talk.mp4")
@@ -194,6 +197,7 @@ func TestPlainCancelKeepsThePartOfAnOffer(t *testing.T) {
 
 // The next run of the peer needs the path even if this one is killed.
 func TestTargetIsRecordedWhileTheOfferArrives(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	d := newSlowDownload(t)
 	d.send("talk.mp4")

@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
 	"github.com/p2pshare/p2pshare/cli/internal/fault"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 )
 
 var update = flag.Bool("update", false, "write openapi.json anew")
@@ -71,6 +72,7 @@ func TestOpenAPIHasEveryRoute(t *testing.T) {
 // TestOpenAPIHasTheTypes compares openapi.json with the description that is generated from the table of
 // operations and from the Go types with their comments.
 func TestOpenAPIHasTheTypes(t *testing.T) {
+	testset.Slow(t)
 	want := roundTrip(t, openAPIOf(readSource(t)))
 	if *update {
 		var b bytes.Buffer

@@ -173,6 +173,7 @@ func TestSlowBodiesAreCutOff(t *testing.T) {
 
 // TestLinkIsNotKeptByOne opens as many connections as one machine can.
 func TestLinkIsNotKeptByOne(t *testing.T) {
+	testset.Slow(t)
 	p := startRunning(t)
 	s := p.add(t, "a.txt", []byte("a"))
 	l, _, _ := startLink(t, p, links.ServeLinkRequest{What: s.ID.String()})

@@ -130,6 +130,7 @@ func TestDAVReadsAFileAtTheSameCostAmongMany(t *testing.T) {
 }
 
 func TestDAVListsAllSharesOfADevice(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	later := time.Now().Round(0).Add(time.Hour) // than the times of all real files
 	synctest.Test(t, func(t *testing.T) {

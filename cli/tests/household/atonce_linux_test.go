@@ -79,6 +79,7 @@ var usualPairings = []string{
 }
 
 func TestCommandsAtOnce(t *testing.T) {
+	testset.Slow(t)
 	synclab.SilenceNotifications(t)
 	wanted := map[string]*results{}
 	for _, p := range choosePairings() {

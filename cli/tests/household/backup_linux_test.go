@@ -18,6 +18,7 @@ import (
 // TestWholeBackup changes a folder with pin --every for 60 nights, while parts of it can't be read. Each version must restore what
 // the folder had in its night, or name the difference.
 func TestWholeBackup(t *testing.T) {
+	testset.Slow(t)
 	if enterNamespaces(t) {
 		testHistories(t, runBackup, testset.Count(1, 4, 400))
 	}

@@ -52,6 +52,7 @@ type cut struct {
 }
 
 func TestInterruptions(t *testing.T) {
+	testset.Slow(t)
 	synclab.SilenceNotifications(t)
 	stories := slices.DeleteFunc(slices.Clone(cutStories), func(s cutStory) bool { return *onlyStory != "" && s.name != *onlyStory })
 	if len(stories) == 0 {

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 )
 
 // addSleepingContact adds three devices. Ann is Bob's contact, and is off. Cat shares talk.mp4 and Photos.
@@ -176,6 +178,7 @@ func TestNameOfAContactIsNotOfferedFromAStranger(t *testing.T) {
 }
 
 func TestPersonDecidesWhileAGroupIsOff(t *testing.T) {
+	testset.Slow(t)
 	tellStory(t, func(w *world) {
 		ann, bob, cat := w.addServer("ann"), w.addServer("bob"), w.addServer("cat")
 		w.createGroup(ann, bob)

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 )
 
 // carryTo plugs devices in at a place, and lets the virtual time pass in which they notice that.
@@ -150,6 +152,7 @@ func TestLANOnlyShareIsSuspendedForMembersOfAGroup(t *testing.T) {
 }
 
 func TestShareForThisNetworkIsNotAnnouncedThroughARelay(t *testing.T) {
+	testset.Slow(t)
 	tellStory(t, func(w *world) {
 		ann, bob := w.addDevice("ann", w.home), w.addServer("bob")
 		w.expect(ann, exitDone, strings.TrimPrefix(w.readJoinLine(openNetwork), "p2pshare "))

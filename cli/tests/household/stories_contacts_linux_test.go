@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 )
 
 func TestTrustTakesTheOwnNameAndAcceptsWhatWaits(t *testing.T) {
@@ -33,6 +35,7 @@ func TestTrustTakesTheOwnNameAndAcceptsWhatWaits(t *testing.T) {
 }
 
 func TestOwnNameOfADeviceTakesNothingOver(t *testing.T) {
+	testset.Slow(t)
 	const unfit = "can't be the name of a contact"
 	cases := []struct{ alias, obstacle string }{
 		{"Mum", "one of your contacts"}, {"rnum", "one of your contacts"}, {"'mum'", "one of your contacts"},

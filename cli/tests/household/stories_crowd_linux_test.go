@@ -97,6 +97,7 @@ func TestSwarmKeepsAFinishedGetUntilCtrlC(t *testing.T) {
 }
 
 func TestStayOutlastsAnOutageAndEndsWithTheLastDownload(t *testing.T) {
+	testset.Slow(t)
 	tellStory(t, func(w *world) {
 		l := w.shareLecture()
 		bob, staying := l.startDownload("bob", "--max-up 96KB")

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 )
 
 const exitTimeout = 8
@@ -28,6 +30,7 @@ func TestJoinSaysWhoIsOffAndBlamesNoTimeout(t *testing.T) {
 }
 
 func TestCommandWhoseOwnTimeIsOverEndsWith8(t *testing.T) {
+	testset.Slow(t)
 	for _, hasDaemon := range []bool{false, true} {
 		tellOutage(t, func(g *telling) {
 			ann, bob := g.addDaemon("ann"), g.addLaptop("bob")

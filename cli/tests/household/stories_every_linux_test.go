@@ -66,6 +66,7 @@ func (r repeatedFolder) expectProblem(pattern string) {
 }
 
 func TestRepeatedPinMakesAVersionOnlyAfterAChange(t *testing.T) {
+	testset.Slow(t)
 	for _, flags := range []string{"", "--sealed --recovery-file words"} {
 		tellRepeated(t, flags, func(r repeatedFolder) {
 			r.expect(r.ann, exitDone, "pins", "every 1d from .*Documents, last found on another device")
@@ -96,6 +97,7 @@ func TestRepeatedPinMakesAVersionOnlyAfterAChange(t *testing.T) {
 }
 
 func TestRepeatedPinDoesNotUndoAWayBack(t *testing.T) {
+	testset.Slow(t)
 	for _, flags := range []string{"", "--sealed --recovery-file words"} {
 		tellRepeated(t, flags, func(r repeatedFolder) {
 			first := takeSnapshot(r.path)
@@ -114,6 +116,7 @@ func TestRepeatedPinDoesNotUndoAWayBack(t *testing.T) {
 }
 
 func TestRepeatedPinSaysThatItsLastVersionWasUnpinned(t *testing.T) {
+	testset.Slow(t)
 	tellRepeated(t, "", func(r repeatedFolder) {
 		r.edit()
 		r.skipDays(1, r.nas, r.ann)
@@ -124,6 +127,7 @@ func TestRepeatedPinSaysThatItsLastVersionWasUnpinned(t *testing.T) {
 }
 
 func TestRepeatedPinSaysWhyItHasMadeNoCopy(t *testing.T) {
+	testset.Slow(t)
 	tellRepeated(t, "", func(r repeatedFolder) {
 		r.skipDays(1, r.ann)
 		r.refute(r.readStatus(), "repeated pin")
@@ -150,6 +154,7 @@ func TestRepeatedPinSaysWhyItHasMadeNoCopy(t *testing.T) {
 }
 
 func TestWhatEndsARepeatedPin(t *testing.T) {
+	testset.Slow(t)
 	for line, text := range map[string]string{
 		"pin Documents --every never": "ended  the repetition of",
 		"unpin Documents":             "Documents is no longer pinned every 1d",
@@ -171,6 +176,7 @@ func TestWhatEndsARepeatedPin(t *testing.T) {
 }
 
 func TestRepeatedPinStopsIfAnotherDeviceUnpinsIt(t *testing.T) {
+	testset.Slow(t)
 	tellRepeated(t, "", func(r repeatedFolder) {
 		r.expect(r.nas, exitDone, "unpin Documents --now")
 		r.edit()
@@ -267,6 +273,7 @@ func TestSixtyDaysOfARepeatedPin(t *testing.T) {
 }
 
 func TestWaitsInAGroupNameTheirMembers(t *testing.T) {
+	testset.Slow(t)
 	tellStory(t, func(w *world) {
 		f := w.foundFamily()
 		f.readID(f.nas)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share/tests/synclab"
 )
 
@@ -85,6 +86,7 @@ func TestExclusionFollowsTheFolderOfItsShare(t *testing.T) {
 }
 
 func TestPinsLeaveOutWhatAShareAboveExcludes(t *testing.T) {
+	testset.Slow(t)
 	for _, flags := range []string{"", " --sealed --recovery-file words"} {
 		tellStory(t, func(w *world) {
 			ann, nas := w.addServer("ann"), w.addServer("nas")
@@ -121,6 +123,7 @@ func TestAddAsksAboutTheExclusionsOfAnEndedShare(t *testing.T) {
 }
 
 func TestCommandsNameThePrivateDownloadsThatTheyInclude(t *testing.T) {
+	testset.Slow(t)
 	tellStory(t, func(w *world) {
 		ann, bob := w.addServer("ann"), w.addDevice("bob", w.home)
 		bob.id = w.awaitText(w.launch(bob, "daemon --json --accept-left 1G"), `"peer_id":"(\w+)"`)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/internal/fault"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 )
 
 // These stories are about downloads to a place that is not empty, and about scripts that run each night.
@@ -70,6 +71,7 @@ func TestMirrorWorksEachNight(t *testing.T) {
 }
 
 func TestUnconfirmedNameIsNoSilentSuccess(t *testing.T) {
+	testset.Slow(t)
 	for _, get := range []string{"get prices", "get prices --no-serve", "get ann/prices"} {
 		tellStory(t, func(w *world) {
 			ann, bob := w.addServer("ann"), w.addServer("bob")

@@ -10,6 +10,7 @@ import (
 )
 
 func TestVersionThatComesBackKeepsItsCopiesAndDoesNotExpire(t *testing.T) {
+	testset.Slow(t)
 	tellDiary(t, func(d *diary) {
 		d.addServer("storage")
 		d.flags = " --wait"
@@ -26,6 +27,7 @@ func TestVersionThatComesBackKeepsItsCopiesAndDoesNotExpire(t *testing.T) {
 }
 
 func TestExpiryOfANewVersionTakesNoOtherVersion(t *testing.T) {
+	testset.Slow(t)
 	for _, isSealed := range []bool{false, true} {
 		tellDiary(t, func(d *diary) {
 			if isSealed {
@@ -43,6 +45,7 @@ func TestExpiryOfANewVersionTakesNoOtherVersion(t *testing.T) {
 }
 
 func TestExpiryEndsOnlyAPinThatNobodyElseNeeds(t *testing.T) {
+	testset.Slow(t)
 	tellDiary(t, func(d *diary) {
 		bob := d.addLaptop("bob", "")
 		for _, name := range []string{"both", "own"} {
@@ -60,6 +63,7 @@ func TestExpiryEndsOnlyAPinThatNobodyElseNeeds(t *testing.T) {
 }
 
 func TestTakingBackAWayBackDeletesNoVersion(t *testing.T) {
+	testset.Slow(t)
 	tellDiary(t, func(d *diary) {
 		v := d.pinSeveral(2, documentSize)
 		d.expect(d.ann, exitDone, "pin "+v[0]+" --replace --wait")

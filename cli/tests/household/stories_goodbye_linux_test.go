@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/internal/connect"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 )
 
 const (
@@ -145,6 +146,7 @@ func TestGoodbyeOfOneSourceShortensNoWaitForAnother(t *testing.T) {
 }
 
 func TestBackgroundGetSaysForWhomItWaitsAndKeepsTrying(t *testing.T) {
+	testset.Slow(t)
 	tellOutage(t, func(g *telling) {
 		ann, bob := g.addLaptop("ann"), g.addDaemon("bob")
 		add := g.shareSlowly(ann)

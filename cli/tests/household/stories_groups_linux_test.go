@@ -243,6 +243,7 @@ func TestDangerousChangesOfAGroupNeedForce(t *testing.T) {
 }
 
 func TestSealedPinGivesNoRestrictedFileToAReader(t *testing.T) {
+	testset.Slow(t)
 	tellStory(t, func(w *world) {
 		ann, bob, eve := w.addOffice()
 		w.saveFile(ann, "papers/menu.txt", "soup")

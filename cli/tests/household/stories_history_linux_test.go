@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 )
 
 // pinNewFilm pins another content under the same name, and returns the word for that version.
@@ -28,6 +30,7 @@ func TestHistoryOfAnUnpinnedNameIsNotDrainedAway(t *testing.T) {
 }
 
 func TestHistoryKeepsAVersionThatHasAnotherName(t *testing.T) {
+	testset.Slow(t)
 	tellStory(t, func(w *world) {
 		f := w.foundFamily("--no-store")
 		old := f.addServer("storage")
@@ -51,6 +54,7 @@ func TestHistoryKeepsAVersionThatHasAnotherName(t *testing.T) {
 }
 
 func TestHistoryDoesNotRegainADeletedVersion(t *testing.T) {
+	testset.Slow(t)
 	tellStory(t, func(w *world) {
 		f := w.foundFamily("--capacity", roomy)
 		sleeper := f.addServer("storage")
@@ -72,6 +76,7 @@ func TestHistoryDoesNotRegainADeletedVersion(t *testing.T) {
 
 // No version stays long enough to be due for a scrub by its own age. The old photo is read when it arrives, and half a week later.
 func TestHistoryOfTwoNightsIsScrubbed(t *testing.T) {
+	testset.Slow(t)
 	tellStory(t, func(w *world) {
 		f := w.foundFamily("--capacity", "1M")
 		w.writeDocument(filepath.Join(f.nas.dir, "Photos", "old.jpg"), documentSize)
@@ -97,6 +102,7 @@ func TestHistoryOfTwoNightsIsScrubbed(t *testing.T) {
 }
 
 func TestHistoryWithoutRoomHasItsPlainName(t *testing.T) {
+	testset.Slow(t)
 	tellStory(t, func(w *world) {
 		f := w.foundFamily("--capacity", "1M")
 		ann := f.addLaptop("ann", "")

@@ -13,6 +13,7 @@ import (
 
 // The group has no second member, because the heartbeats of a day would take minutes.
 func TestIdleDay(t *testing.T) {
+	testset.Slow(t)
 	countIdleWrites(t, time.Duration(testset.Count(1, 2, 24))*time.Hour)
 }
 

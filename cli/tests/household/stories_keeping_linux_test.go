@@ -114,6 +114,7 @@ func (d *diary) expectVersions(words ...string) {
 }
 
 func TestFirstVersionIsNeverThinned(t *testing.T) {
+	testset.Slow(t)
 	tellDiary(t, func(d *diary) {
 		first, _ := d.pinNew(documentSize, "", deletionAdvice)
 		_, screen := d.pinNew(documentSize, "--replace")
@@ -128,6 +129,7 @@ func TestFirstVersionIsNeverThinned(t *testing.T) {
 }
 
 func TestNoVersionTakesThePlaceOfTheFirst(t *testing.T) {
+	testset.Slow(t)
 	tellDiary(t, func(d *diary) {
 		v := d.pinSeveral(3, documentSize)
 		d.expect(d.ann, exitDone, "unpin "+v[0])
@@ -152,6 +154,7 @@ func TestUndoneUnpinMakesNoVersionTheFirst(t *testing.T) {
 }
 
 func TestDeletedVersionStaysDeletedIfItsMemberStopsAtOnce(t *testing.T) {
+	testset.Slow(t)
 	tellDiary(t, func(d *diary) {
 		v := d.pinSeveral(2, documentSize)
 		d.expect(d.ann, exitDone, "unpin "+v[0], "^deleted ")
@@ -176,6 +179,7 @@ func TestDaysOfVersionsAreThoseOfUTC(t *testing.T) {
 }
 
 func TestUnpinOfAVersionRemovesNoOther(t *testing.T) {
+	testset.Slow(t)
 	for named, which := range []string{"first", "middle", "current"} {
 		for _, flag := range []string{"", "--now"} {
 			for _, kind := range []string{"plain", "sealed"} {
@@ -222,6 +226,7 @@ func (d *diary) checkUnpinOfVersion(named int, flag string) {
 }
 
 func TestUnpinOfTheCurrentVersionWaitsForAnEarlierOne(t *testing.T) {
+	testset.Slow(t)
 	tellDiary(t, func(d *diary) {
 		d.expect(d.nas, exitDone, "group set --no-store")
 		server := d.addServer("storage")
@@ -237,6 +242,7 @@ func TestUnpinOfTheCurrentVersionWaitsForAnEarlierOne(t *testing.T) {
 }
 
 func TestNameThatIsPinnedAgainWithinTheDayKeepsItsHistory(t *testing.T) {
+	testset.Slow(t)
 	tellDiary(t, func(d *diary) {
 		v := d.pinSeveral(2, documentSize)
 		d.expect(d.ann, exitDone, "unpin diary")
@@ -248,6 +254,7 @@ func TestNameThatIsPinnedAgainWithinTheDayKeepsItsHistory(t *testing.T) {
 }
 
 func TestNameThatIsPinnedAgainLaterHasANewFirstVersion(t *testing.T) {
+	testset.Slow(t)
 	tellDiary(t, func(d *diary) {
 		d.pinSeveral(2, documentSize)
 		d.expect(d.ann, exitDone, "unpin diary")
@@ -260,6 +267,7 @@ func TestNameThatIsPinnedAgainLaterHasANewFirstVersion(t *testing.T) {
 }
 
 func TestSealedPinGoesOnInAFullGroup(t *testing.T) {
+	testset.Slow(t)
 	tellDiary(t, func(d *diary) {
 		d.seal()
 		v := d.pinSeveral(2, diarySize)
@@ -295,6 +303,7 @@ func TestSealedPinWithoutRoomShowsNoSealedName(t *testing.T) {
 
 // The larger version would fit only in place of the first.
 func TestPinThatCannotFitDisplacesNothing(t *testing.T) {
+	testset.Slow(t)
 	tellDiary(t, func(d *diary) {
 		v := d.pinSeveral(3, diarySize)
 		for _, size := range []int{2 << 20, 3 * diarySize} {
@@ -323,6 +332,7 @@ func TestFullDiskDeletesNoVersion(t *testing.T) {
 }
 
 func TestLowerCapacityDeletesNoVersion(t *testing.T) {
+	testset.Slow(t)
 	tellDiary(t, func(d *diary) {
 		v := d.pinSeveral(3, diarySize)
 		d.expect(d.nas, exitDone, "group set --capacity 700K")
@@ -336,6 +346,7 @@ func TestLowerCapacityDeletesNoVersion(t *testing.T) {
 }
 
 func TestPinOfAnotherNameDeletesNoVersion(t *testing.T) {
+	testset.Slow(t)
 	tellDiary(t, func(d *diary) {
 		v := d.pinSeveral(3, diarySize)
 		bob := d.addLaptop("bob", "")

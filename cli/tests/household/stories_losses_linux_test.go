@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 )
 
 func TestLossOfTheFolderFailsAnExpiringJob(t *testing.T) {
@@ -27,6 +29,7 @@ func TestLossOfTheFolderFailsAnExpiringJob(t *testing.T) {
 }
 
 func TestLossOfOneFileLeavesItsVersionListed(t *testing.T) {
+	testset.Slow(t)
 	const problem = "an earlier version of Docs is damaged"
 	for _, ending := range []string{"unpin", "drain"} {
 		t.Run(ending, func(t *testing.T) {
@@ -77,6 +80,7 @@ func TestLossOfOneFileLeavesItsVersionListed(t *testing.T) {
 }
 
 func TestLossOfAVersionForRoomIsNamed(t *testing.T) {
+	testset.Slow(t)
 	tellStory(t, func(w *world) {
 		ann := w.foundFamily("--capacity", "1M").addLaptop("ann", "")
 		pin := func(size int, patterns ...string) string {

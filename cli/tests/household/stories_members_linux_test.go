@@ -44,6 +44,7 @@ func TestAnotherNetworkKeyNamesGroupsAndMembers(t *testing.T) {
 }
 
 func TestEachLeaveForgetsTheGroup(t *testing.T) {
+	testset.Slow(t)
 	for _, leave := range []string{"group leave", "group leave --drain", "group remove SELF"} {
 		tellStory(t, func(w *world) {
 			ann, bob := w.addServer("ann"), w.addServer("bob")

@@ -1,6 +1,10 @@
 package household
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/p2pshare/p2pshare/node/kit/testset"
+)
 
 // tellScene runs fixed steps on one path. Then each audience must get exactly what its own command has promised.
 func tellScene(t *testing.T, root string, steps func(s *scene)) {
@@ -41,6 +45,7 @@ func TestOnePathLinkOutlastsDeliveredSend(t *testing.T) {
 }
 
 func TestOnePathPinWorksBesideWaitingSend(t *testing.T) {
+	testset.Slow(t)
 	tellScene(t, sceneFolder, func(s *scene) {
 		s.handOut("send")
 		s.pin()

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/node/nodetest/wires"
 )
 
@@ -82,6 +83,7 @@ func TestUnconfirmedArrivalIsUnknown(t *testing.T) {
 }
 
 func TestOfferThatExpiresUnconfirmedSaysSo(t *testing.T) {
+	testset.Slow(t)
 	tellOutage(t, func(g *telling) {
 		ann, bob := g.addLaptop("ann"), g.addLaptop("bob")
 		send, code := g.sendNoise(ann, photoSize)
@@ -125,6 +127,7 @@ func TestSearchForCodeWaitsOnlyForADeviceThatWasReached(t *testing.T) {
 }
 
 func TestJoinWaitsOnlyForAMemberThatWasReached(t *testing.T) {
+	testset.Slow(t)
 	tellOutage(t, func(g *telling) {
 		ann, bob, cat := g.addDaemon("ann"), g.addDaemon("bob"), g.addDaemon("cat")
 		g.createGroup(ann)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/node/nodetest/wires"
 )
 
@@ -54,6 +55,7 @@ func TestOldConnectionToAGoneDeviceCostsSeconds(t *testing.T) {
 }
 
 func TestTimeoutDecidesHowLongANameIsAskedFor(t *testing.T) {
+	testset.Slow(t)
 	for _, c := range []struct {
 		timeout time.Duration
 		exit    int

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 )
 
 // expectOfList is expect for a command that reads list from standard input.
@@ -137,6 +139,7 @@ func TestPinSaysHowToGetFewerCopiesOrLessTime(t *testing.T) {
 }
 
 func TestWaitingListNamesItsObstacleOnceAndOutlastsOtherWaits(t *testing.T) {
+	testset.Slow(t)
 	tellStory(t, func(w *world) {
 		ann, nas, bob := w.addServer("ann"), w.addServer("nas"), w.addServer("bob")
 		w.createGroup(ann, nas, bob)

@@ -3,9 +3,12 @@ package household
 import (
 	"strings"
 	"testing"
+
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 )
 
 func TestSeveralPinsWaitAtTheSameTime(t *testing.T) {
+	testset.Slow(t)
 	tellStory(t, func(w *world) {
 		ann, bob, _ := w.addOffice()
 		for _, name := range []string{"first", "a", "b", "c", "d"} {
@@ -56,6 +59,7 @@ func TestSeveralArgumentsKeepTheirQuestions(t *testing.T) {
 }
 
 func TestSeveralPinsRepeatNoResultWhenTheDaemonStops(t *testing.T) {
+	testset.Slow(t)
 	tellStory(t, func(w *world) {
 		ann, bob, _ := w.addOffice()
 		for _, name := range []string{"first", "a", "b"} {

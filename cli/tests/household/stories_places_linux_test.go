@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share/tests/synclab"
 )
 
@@ -73,6 +74,7 @@ func TestRulesHoldAfterAPathHasBecomeALink(t *testing.T) {
 }
 
 func TestMovedShareKeepsItsExclusionAfterItsEnd(t *testing.T) {
+	testset.Slow(t)
 	const scanned = 11 * time.Minute
 	for _, untilEnd := range []time.Duration{0, scanned} {
 		tellStory(t, func(w *world) {
@@ -132,6 +134,7 @@ func TestInnerRuleReachesTheLinksOfTheOuterShare(t *testing.T) {
 }
 
 func TestOuterShareKeepsTheExclusionsOfManyEndedShares(t *testing.T) {
+	testset.Slow(t)
 	tellStory(t, func(w *world) {
 		synclab.SilenceNotifications(w.t)
 		ann := w.addServer("ann")
@@ -207,6 +210,7 @@ func TestIgnoredPathThroughALinkStaysOutAtItsRealPlace(t *testing.T) {
 }
 
 func TestExclusionsFollowALinkInAWatchedShare(t *testing.T) {
+	testset.Slow(t)
 	for _, how := range []struct{ lines, flags string }{{lines: "/cur/SECRET\n"}, {flags: " --exclude cur/SECRET"}} {
 		tellStory(t, func(w *world) {
 			synclab.SilenceNotifications(w.t)

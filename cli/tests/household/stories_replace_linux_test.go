@@ -296,6 +296,7 @@ func TestSealedPinGivesNoAdviceToUnpinAnotherPersonsFolder(t *testing.T) {
 }
 
 func TestResultOfAJobIsTrue(t *testing.T) {
+	testset.Slow(t)
 	tellStory(t, func(w *world) {
 		ann, bob := w.addServer("ann"), w.addServer("bob")
 		w.createGroup(ann, bob)

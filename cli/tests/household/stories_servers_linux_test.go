@@ -96,6 +96,7 @@ func (a *archive) countPlainVersions(server *device) (count int) {
 
 // With more servers than copies, each new version may get other holders.
 func TestHistoryDoesNotFollowEachNewVersion(t *testing.T) {
+	testset.Slow(t)
 	tellStory(t, func(w *world) {
 		a := w.foundArchive()
 		a.spendNight()
@@ -119,6 +120,7 @@ func TestHistoryDoesNotFollowEachNewVersion(t *testing.T) {
 }
 
 func TestVersionsSurviveNewServers(t *testing.T) {
+	testset.Slow(t)
 	tellStory(t, func(w *world) {
 		a := w.foundArchive()
 		for range 3 {
@@ -199,6 +201,7 @@ func (a *archive) rotOneCopy(file content) (other *device) {
 }
 
 func TestLastCopyOfAVersionIsNotGivenUp(t *testing.T) {
+	testset.Slow(t)
 	tellStory(t, func(w *world) {
 		f := w.foundFamily("--no-store")
 		old := f.addServer("storage")
@@ -221,6 +224,7 @@ func TestLastCopyOfAVersionIsNotGivenUp(t *testing.T) {
 }
 
 func TestNameWithoutRoomForHistoryIsReported(t *testing.T) {
+	testset.Slow(t)
 	const warning = "to make room for this version"
 	const finding = "earlier versions of Photos were deleted"
 	tellStory(t, func(w *world) {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share/tests/synclab"
 )
 
@@ -162,6 +163,7 @@ func TestSendAsksOnceAboutIgnoredAndRepeatedPaths(t *testing.T) {
 }
 
 func TestPinAsksAboutIgnoredPaths(t *testing.T) {
+	testset.Slow(t)
 	for _, flags := range []string{"", " --sealed --recovery-file words"} {
 		tellStory(t, func(w *world) {
 			ann, nas := w.addServer("ann"), w.addServer("nas")

@@ -17,6 +17,7 @@ func (w *world) addTwoWriters() (nas, ann, bob *device) {
 }
 
 func TestUnpinRefusesAnotherMembersName(t *testing.T) {
+	testset.Slow(t)
 	tellStory(t, func(w *world) {
 		nas, ann, bob := w.addTwoWriters()
 		for _, name := range []string{"photos", "film"} {

@@ -40,7 +40,10 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-func TestHistories(t *testing.T) { testHistories(t, runEitherKind, testset.Count(3, 100, 3000)) }
+func TestHistories(t *testing.T) {
+	testset.Slow(t)
+	testHistories(t, runEitherKind, testset.Count(3, 100, 3000))
+}
 
 // runEitherKind tells a history of the whole household for an odd seed. The even ones take turns: one path, and nested folders.
 func runEitherKind(t *testing.T, seed uint64) *Story {
@@ -55,9 +58,15 @@ func runEitherKind(t *testing.T, seed uint64) *Story {
 
 func TestNested(t *testing.T) { testHistories(t, RunNested, 1) }
 
-func TestNights(t *testing.T) { testHistories(t, RunNights, testset.Count(2, 6, 1000)) }
+func TestNights(t *testing.T) {
+	testset.Slow(t)
+	testHistories(t, RunNights, testset.Count(2, 6, 1000))
+}
 
-func TestVersions(t *testing.T) { testHistories(t, RunVersions, testset.Count(2, 40, 1000)) }
+func TestVersions(t *testing.T) {
+	testset.Slow(t)
+	testHistories(t, RunVersions, testset.Count(2, 40, 1000))
+}
 
 // A teller makes up the history of a seed.
 type teller func(t *testing.T, seed uint64) *Story

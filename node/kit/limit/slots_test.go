@@ -101,6 +101,7 @@ func (c *crowd) runFor(d time.Duration) (together int) {
 }
 
 func TestSlotsServeEverybody(t *testing.T) {
+	testset.Slow(t)
 	for _, c := range []struct {
 		rate          int64
 		peers         int

@@ -14,6 +14,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
@@ -83,6 +84,7 @@ func TestUploadLimitAlsoSlowsDataThatShrinksToNothing(t *testing.T) {
 
 // No limit is set here, so the receiver has to notice the slow line.
 func TestSlowLineIsMeasured(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	sharer, _ := librarytest.Start(t, node.Config{NoDHT: true, Listen: []ma.Multiaddr{ma.StringCast("/ip4/127.0.0.1/tcp/0")}})
 	getter, _ := librarytest.Start(t, node.Config{NoDHT: true})

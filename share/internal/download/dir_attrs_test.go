@@ -13,6 +13,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -22,6 +23,7 @@ import (
 
 // A part of a directory is saved in place, so its top folder exists before any file does.
 func TestFolderOfACancelledPartFollowsItsPublisher(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	if runtime.GOOS == "windows" {
 		t.Skip("no modes")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/tests/librarytest"
@@ -20,6 +21,7 @@ import (
 // Downloads that update the same directory at the same time don't block each other forever, and neither do
 // the remains of killed ones.
 func TestManyUpdateADirectory(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	sharer, _ := librarytest.Start(t, node.Config{NoDHT: true})
 	getter, _ := librarytest.Start(t, node.Config{NoDHT: true})

@@ -17,6 +17,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/store/saving"
@@ -347,6 +348,7 @@ func TestUpdateFollowsKinds(t *testing.T) {
 }
 
 func TestUpdateDownloadsLittleOfALargeListing(t *testing.T) {
+	testset.Slow(t)
 	forEachReceiver(t, func(t *testing.T, ann, bob person, o share.GetOptions) {
 		const files = 4000
 		for i := range files {
@@ -364,6 +366,7 @@ func TestUpdateDownloadsLittleOfALargeListing(t *testing.T) {
 
 // Carl reads every file in each round, as if there were no proofs. Dan gets the directory from Bob's share.
 func TestProofsChangeNoResult(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	sharetest.NeedLinks(t)
 	for seed := range uint64(3) {
@@ -460,6 +463,7 @@ func (p person) describeDisk(dir string) map[string]string {
 }
 
 func TestUpdateOfManyFilesKeepsTheShareWhole(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	ann, bob, dan := startPerson(t), startPerson(t), startPerson(t)
 	ann.Write(t, "site/film", sharetest.Bytes(600_000, "film"))

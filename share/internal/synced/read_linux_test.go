@@ -5,10 +5,12 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
 
 func TestFileWithAWriterIsNotReadWhileItsDirectoryMoves(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	sharetest.NeedVisibleWriters(t)
 	f := newTestLoop(t, t.TempDir())

@@ -15,6 +15,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
@@ -59,6 +60,7 @@ func getTogether(t *testing.T, limits ...int64) (peers []*librarytest.Peer, fold
 }
 
 func TestSwarmSparesTheSharer(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	peertest.Simulate(t, func(t *testing.T) {
 		peers, size := getTogether(t, 0, 0, 0, 0)
@@ -73,6 +75,7 @@ func TestSwarmSparesTheSharer(t *testing.T) {
 }
 
 func TestSwarmDoesNotWasteALowDownloadLimit(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	peertest.Simulate(t, func(t *testing.T) {
 		peers, size := getTogether(t, 32*kib, 0, 0, 0)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
@@ -229,6 +230,7 @@ func TestFollowGivesUpASlowFileThatWasRemoved(t *testing.T) {
 
 // One chunk group takes longer than the publisher's pause between two changes.
 func TestBusyPublisherStarvesNoSlowFile(t *testing.T) {
+	testset.Slow(t)
 	simulateFollowing(t, func(t *testing.T, f *slowFollowing) {
 		const rate = 50 << 10
 		f.bob.Lib.SetLimits(0, rate)

@@ -149,6 +149,7 @@ const leftMarker = "MARKER-of-64-bytes-that-only-ann-and-bob-may-see-0123456789a
 // A file, a directory and a text wait at a third peer, which can't read them, and arrive when the sender is
 // offline.
 func TestWhatIsLeftArrivesWithoutItsSender(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	n := startLeftNet(t, 1<<30)
 	film := append(sharetest.Bytes(3<<20, "film"), leftMarker...)

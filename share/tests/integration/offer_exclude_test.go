@@ -8,6 +8,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -42,6 +43,7 @@ func takeOffer(t *testing.T, made report.Offer, from, to *librarytest.Peer) (not
 }
 
 func TestOfferLacksExcludedFiles(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	for _, leaves := range []bool{false, true} {
 		n := startLeftNet(t, 1<<30)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/tests/librarytest"
 	"github.com/p2pshare/p2pshare/share/tests/peertest"
@@ -110,6 +111,7 @@ func TestBothSidesStoreOneOutcome(t *testing.T) {
 }
 
 func TestOutcomeOfALeftOfferStaysHiddenFromItsHolder(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	n := startLeftNet(t, 1<<20)
 	bob := n.receiver(t)

@@ -84,6 +84,7 @@ func TestAWithdrawnNameIsNotFound(t *testing.T) {
 // TestAWithdrawalLeavesWhatIsSharedWithSome: peers that may download another share of the name get it from
 // the publisher.
 func TestAWithdrawalLeavesWhatIsSharedWithSome(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	net := librarytest.StartNetwork(t, 2)
 	ann, bob := net[1], net[2]

@@ -334,6 +334,7 @@ func TestReadersEndWithTheirContextAndTheLibrary(t *testing.T) {
 }
 
 func TestMoreContentsAreReadThanSessionsRun(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	sharer, _ := librarytest.Start(t, node.Config{NoDHT: true})
 	reader, _ := librarytest.Start(t, node.Config{NoDHT: true})

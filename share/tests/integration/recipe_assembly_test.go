@@ -20,6 +20,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/kit/chans"
 	"github.com/p2pshare/p2pshare/node/kit/osfile"
 	"github.com/p2pshare/p2pshare/node/kit/patience"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/recipe"
@@ -105,6 +106,7 @@ func replaceFile(t *testing.T, to *librarytest.Peer, from peer.AddrInfo, path st
 }
 
 func TestGetDownloadsOnlyChanges(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	old := makeOldVersion()
 	noise := func(n int) []byte { return sharetest.Bytes(n, "new") }
@@ -147,6 +149,7 @@ func TestGetDownloadsOnlyChanges(t *testing.T) {
 }
 
 func TestRandomEditsGiveTheRightFile(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	ann, bob := startPeer(t), startPeer(t)
 	random := rand.New(rand.NewPCG(1, 2))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -18,6 +19,7 @@ import (
 )
 
 func TestChallenge(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	sharer, stop := librarytest.Start(t, node.Config{})
 	holder, _ := librarytest.Start(t, node.Config{})

@@ -234,6 +234,7 @@ func TestSharesOfReturnsWhatCameBeforeAnError(t *testing.T) {
 }
 
 func TestSharesOfARealPeer(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	const files = 130 // they need three answers
 	sharer, stop := librarytest.Start(t, node.Config{NoDHT: true})

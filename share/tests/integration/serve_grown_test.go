@@ -29,6 +29,7 @@ func addForOthers(t *testing.T, p *librarytest.Peer, paths []string) {
 }
 
 func TestSharesForOthersHideNoShare(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
 	ben, _ := librarytest.Start(t, node.Config{NoDHT: true})
@@ -127,6 +128,7 @@ func TestLargePrivateDownloadRestrictsOnlyItsFiles(t *testing.T) {
 }
 
 func TestNameMeansTheShareThatWasAddedLast(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	ann, _ := librarytest.Start(t, node.Config{NoDHT: true})
 	ben, _ := librarytest.Start(t, node.Config{NoDHT: true})

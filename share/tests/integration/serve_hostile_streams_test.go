@@ -53,6 +53,7 @@ func TestServerIsBoundedByTheStreamsOfOnePeer(t *testing.T) {
 }
 
 func TestServerLimitsTheBulkConnectionsOfOnePeer(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	b := startBesieged(t)
 	info := wire.DataRequest{Kind: wire.FrameInfo, ID: b.id}.Append(nil, 0)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/report"
 	"github.com/p2pshare/p2pshare/share/tests/librarytest"
@@ -39,6 +40,7 @@ func TestEndedUploadsAreToldOnce(t *testing.T) {
 }
 
 func TestSharerShowsWhatDownloadersGotFromEachOther(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	net := librarytest.StartNetwork(t, 3)
 	sharer := net[1]

@@ -11,6 +11,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/report"
 	"github.com/p2pshare/p2pshare/share/tests/librarytest"
@@ -105,6 +106,7 @@ func TestAddPublishesANewTimeOfASingleFile(t *testing.T) {
 }
 
 func TestSendGivesASingleFileItsTime(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	n := startLeftNet(t, 1<<30)
 	bob := n.receiver(t)

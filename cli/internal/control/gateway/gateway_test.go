@@ -285,6 +285,7 @@ func TestGatewayShowsAndArchivesDirectories(t *testing.T) {
 }
 
 func TestGatewayServesManyRangesAndSlowClientsAtOnce(t *testing.T) {
+	testset.Slow(t)
 	sharer := startPeer(t)
 	p := startPeer(t, sharer)
 	data := seeded(24<<20, "film")

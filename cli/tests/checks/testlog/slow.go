@@ -20,31 +20,36 @@ const (
 )
 
 // listSlow runs each test of a test program in a process of its own, because only a process has its own processor time. It
-// prints those above quickMax. A test with subtests is judged by each of them.
+// prints those that need quickMax more than the start of the program. A test with subtests is judged by each of them.
 func listSlow(program string, screen io.Writer) error {
 	list, err := exec.Command(program, "-test.list=^Test").Output()
 	if err != nil {
 		return fmt.Errorf("list the tests of %s: %w", program, err)
 	}
 
+	start, _, err := measureTest(program, "")
+	if err != nil {
+		return err
+	}
+
 	var printing sync.Mutex
 	report := func(test string, took time.Duration) {
 		printing.Lock()
 		defer printing.Unlock()
-		fmt.Fprintf(screen, "slow: %5.1f s  %s\n", took.Seconds(), test)
+		fmt.Fprintf(screen, "slow: %5.1f s  %s\n", (took - start).Seconds(), test)
 	}
 
 	var g errgroup.Group
 	g.SetLimit(testsAtOnce)
 	for test := range strings.FieldsSeq(string(list)) {
-		g.Go(func() error { return judgeTest(program, test, report) })
+		g.Go(func() error { return judgeTest(program, test, start+quickMax, report) })
 	}
 	return g.Wait()
 }
 
-func judgeTest(program, test string, report func(test string, took time.Duration)) error {
+func judgeTest(program, test string, limit time.Duration, report func(test string, took time.Duration)) error {
 	took, subtests, err := measureTest(program, test)
-	if err != nil || took <= quickMax {
+	if err != nil || took <= limit {
 		return err
 	}
 	if len(subtests) < 2 {
@@ -57,7 +62,7 @@ func judgeTest(program, test string, report func(test string, took time.Duration
 		if err != nil {
 			return err
 		}
-		if took > quickMax {
+		if took > limit {
 			report(subtest, took)
 		}
 	}

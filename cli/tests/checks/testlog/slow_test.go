@@ -14,7 +14,7 @@ func TestOnlyTheSlowSubtestIsNamed(t *testing.T) {
 	testset.Slow(t)
 	t.Setenv("TESTLOG_SAMPLE", "yes")
 	var named []string
-	err := judgeTest(os.Args[0], "TestSample", func(test string, _ time.Duration) { named = append(named, test) })
+	err := judgeTest(os.Args[0], "TestSample", quickMax, func(test string, _ time.Duration) { named = append(named, test) })
 	if got := strings.Join(named, " "); err != nil || got != "TestSample/computes" {
 		t.Errorf("judgeTest names %q, %v, want only the subtest that computes", got, err)
 	}

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
@@ -168,6 +169,7 @@ func TestCommandsBeforeFoundAreRefused(t *testing.T) {
 }
 
 func TestRepeatedCommandReturnsSameResult(t *testing.T) {
+	testset.Slow(t)
 	g := newGroup(t)
 	g.want(OK, "ann", pinAs("a", 1))
 	conflict := pinAs("a", 2)

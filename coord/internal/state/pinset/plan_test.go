@@ -85,6 +85,7 @@ func worst(t *testing.T, p *Plan) float64 {
 
 // TestPlanIsFairAndStable plans 100,000 contents. With TESTS=soak it tries all cases, which takes a minute.
 func TestPlanIsFairAndStable(t *testing.T) {
+	testset.Slow(t)
 	cases := [][]int{
 		repeat(1, 5), repeat(1, 10), repeat(1, 20),
 		{8, 4, 2, 1, 1},
@@ -158,6 +159,7 @@ func comparePlans(t *testing.T, what string, got, want *Plan) {
 // TestUpdatedPlanEqualsNewPlan makes random changes: it pins, unpins, pins again, reports replicas and
 // changes members.
 func TestUpdatedPlanEqualsNewPlan(t *testing.T) {
+	testset.Slow(t)
 	for seed := range uint64(testset.Count(1, 3, 12)) {
 		rng := rand.New(rand.NewPCG(seed, 9))
 		g := newGroup(t)

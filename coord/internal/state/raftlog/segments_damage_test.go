@@ -125,6 +125,7 @@ func mustOpenTorn(t *testing.T, dir string, acked, end uint64, what string) {
 }
 
 func TestTornTailOpens(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	for _, tt := range []struct {
 		name  string

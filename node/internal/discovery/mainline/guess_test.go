@@ -38,6 +38,7 @@ func TestOneGuessHitsInMoreThan99Percent(t *testing.T) {
 }
 
 func TestOneStrictSideConnects(t *testing.T) {
+	testset.Slow(t)
 	for name, c := range map[string]struct{ easy, strict []router }{
 		"two homes":                 {[]router{ordinaryRouter}, []router{strictRouter}},
 		"both track":                {[]router{trackingRouter}, []router{strictTrackingRouter}},

@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 	libp2ptls "github.com/libp2p/go-libp2p/p2p/security/tls"
 	manet "github.com/multiformats/go-multiaddr/net"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 )
 
 // tlsPair returns both ends of a TLS connection over recordConns.
@@ -69,6 +70,7 @@ func tlsPair(t *testing.T) (a, b *BulkConn) {
 
 // The data of several goroutines must not mix when writes are combined.
 func TestGatheredWritesStayWhole(t *testing.T) {
+	testset.Slow(t)
 	a, b := tlsPair(t)
 	const messages, writers = 40, 3
 	var want [writers]byte

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/pion/dtls/v3"
 )
 
@@ -48,6 +49,7 @@ func (n *connected) close() {
 
 // TestDownloadUsesTheLine has a page that downloads over a line of 5 MB/s. libp2p's transport reaches 0.4 MB/s.
 func TestDownloadUsesTheLine(t *testing.T) {
+	testset.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		n := &connected{internet: internet{delay: 40 * time.Millisecond, rate: 5e6, queue: 256 << 10}}
 		connect(t, n)

@@ -85,7 +85,10 @@ func TestCodeWorksInALargeNetwork(t *testing.T) {
 	checkFar(t, testset.Count(0, 150, 2000), testset.Count(1, 1, 20), 5)
 }
 
-func TestCodeWorksInASmallNetwork(t *testing.T) { checkFar(t, 30, 1, 1) }
+func TestCodeWorksInASmallNetwork(t *testing.T) {
+	testset.Slow(t)
+	checkFar(t, 30, 1, 1)
+}
 
 // checkFar lets pairs of peers send a text in each of several random networks. All peers of a network run until its end, so
 // many pairs in one network would take much longer.

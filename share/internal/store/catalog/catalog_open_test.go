@@ -130,6 +130,7 @@ func TestOpenGoesOnWithAReplacement(t *testing.T) {
 }
 
 func TestOpenRefusesADamagedCatalog(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "catalog.db")
 	c := reopen(t, path)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -47,6 +48,7 @@ func useAll(c *Catalog, shares int) (found []string, err error) {
 // TestDamagedPages damages each page of a catalog in turn. The program must never end with a panic, and Repair
 // must save what the other pages have.
 func TestDamagedPages(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	const shares = 30
 	path := filepath.Join(t.TempDir(), "catalog.db")

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/names"
 )
@@ -41,6 +42,7 @@ func changeAtRandom(r *rand.Rand, x, other *Index) {
 }
 
 func TestLookupsAgreeWithAWalkOverAllVersions(t *testing.T) {
+	testset.Slow(t)
 	for seed := range uint64(3) {
 		r := rand.New(rand.NewPCG(seed, 9))
 		all := []*Index{New(1), New(2), New(3)}

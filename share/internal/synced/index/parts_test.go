@@ -3,10 +3,13 @@ package index
 import (
 	"math/rand/v2"
 	"testing"
+
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 )
 
 // All three devices keep changing while one of them gets the news of another one in parts.
 func TestPartsAddUpToTheNewsOfTheLastMoment(t *testing.T) {
+	testset.Slow(t)
 	r := rand.New(rand.NewPCG(4, 9))
 	all := []*Index{New(1), New(2), New(3)}
 	x, sender := all[0], all[1]

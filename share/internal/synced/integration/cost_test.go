@@ -22,6 +22,7 @@ func makeManyFiles(count int) tree {
 
 // The test is not parallel, because the visits of all folders are counted together.
 func TestChangeVisitsFewFiles(t *testing.T) {
+	testset.Slow(t)
 	const count = 1000
 	files := makeManyFiles(count)
 	ann, bob := startPair(t, files)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -20,6 +21,7 @@ func newNoise(size int) string {
 
 // The film would take half an hour.
 func TestChangesPassALongDownload(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	ann, bob := startPair(t, filler)
 	ann.Lib.SetLimits(16<<10, 0)
@@ -42,6 +44,7 @@ func TestChangesPassALongDownload(t *testing.T) {
 }
 
 func TestMoreFilesThanAScanReadsArrive(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	files := tree{"large": newNoise(9 << 20)}
 	count := 2100
@@ -87,6 +90,7 @@ func TestFileStaysUntilItsSuccessorHasArrived(t *testing.T) {
 
 // syncthing#1900.
 func TestFileThatIsRenamedDuringItsDownloadResumes(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	ann, bob := startPair(t, filler)
 	film := newNoise(4 << 20)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
@@ -23,6 +24,7 @@ func (d *device) joinAtOnce(inviter *device) {
 }
 
 func TestFilesArriveWhileTheFirstDeviceStillReads(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	sharetest.NeedVisibleWriters(t) // otherwise a large new file waits before it is read
 	files := with(filler, tree{"films/long": "begins"})

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -186,6 +187,7 @@ func TestRulesOfSyncthingApply(t *testing.T) {
 
 // The loser of the conflict has the rule, but its device leaves before it is sent.
 func TestRulesOutliveALostConflictCopy(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	all := startFolder(t, filler, "ann", "bob", "nas")
 	ann, bob, nas := all[0], all[1], all[2]
@@ -318,6 +320,7 @@ func TestAcceptedBackupEndsNoRule(t *testing.T) {
 // Each device holds a new file back until an ignore file arrives. The other device has deleted that, but holds the deletion back, because
 // its own new file may be a renamed one.
 func TestDevicesDoNotWaitForRulesThatBothHaveDeleted(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	ann, bob := startPair(t, with(filler, tree{"ann/first": "ann's", "bob/first": "bob's"}))
 	ann.stop()

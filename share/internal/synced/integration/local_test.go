@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share"
 )
 
@@ -129,6 +130,7 @@ func TestFilesInUseWait(t *testing.T) {
 }
 
 func TestOnlyChangedPartsAreDownloaded(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	large := make([]byte, 4<<20)
 	rand.NewChaCha8([32]byte{}).Read(large)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
@@ -109,6 +110,7 @@ func TestSettlingEndsInAFolderThatKeepsChanging(t *testing.T) {
 }
 
 func TestSettlingBringsAllDevicesTheChangesOfEachOther(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	all := startFolder(t, filler, "ann", "bob", "nas")
 	film := newNoise(9 << 20) // it is read beside the loop

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/internal/synced/state"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
@@ -125,6 +126,7 @@ func TestDamagedCopyThatJoinsReplacesNothing(t *testing.T) {
 }
 
 func TestEditThatWasNeverSentSurvivesLeaving(t *testing.T) {
+	testset.Slow(t)
 	t.Parallel()
 	ann, bob := startPair(t, with(filler, tree{"thesis": "first"}))
 	long := strings.Repeat("of ann", 1<<18)

@@ -8,11 +8,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/tests/synclab"
 )
 
 func TestSettlingLeavesOutAFileThatIsAddedWhileItDownloads(t *testing.T) {
+	testset.Slow(t)
 	changes := openNotifier(t)
 	for _, asker := range []int{0, 1} {
 		start := chooseStart()

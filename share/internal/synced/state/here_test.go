@@ -8,12 +8,14 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/synced/index"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
 func TestLookupsAgreeWithAWalkOverAllRecords(t *testing.T) {
+	testset.Slow(t)
 	r := rand.New(rand.NewPCG(1, 3))
 	s := New()
 	here := map[names.Path]LocalFile{}

@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 )
 
 var plainLine = `{"path":"dir/a","version":{"stamp":"a1.2","id":"b3:` + strings.Repeat("1a", 32) + `","was":"b3:` + strings.Repeat("f", 64) +
@@ -24,6 +26,7 @@ func checkPlainLine(t *testing.T, text string) {
 }
 
 func TestPlainLinesAreJSON(t *testing.T) {
+	testset.Slow(t)
 	if l, ok := decodePlainLine([]byte(plainLine)); !ok {
 		t.Error("a usual line is not read quickly")
 	} else if _, ok := appendPlainLine(nil, l.Path, l.Version, l.Here); !ok {

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/tests/sharetest"
 )
@@ -171,6 +172,7 @@ func TestStuckDiskDelaysNoOtherFile(t *testing.T) {
 }
 
 func TestDirectWriterKeepsToADiskThatKeepsUp(t *testing.T) {
+	testset.Slow(t)
 	const groups = 320
 	data := randomGroups(groups)
 	for name, c := range map[string]struct {

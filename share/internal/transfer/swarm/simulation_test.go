@@ -287,6 +287,7 @@ func (u *upload) arrive() {
 }
 
 func TestCopiesThatTheSourceSends(t *testing.T) {
+	testset.Slow(t)
 	const large, small = content.GroupSize, 25_000
 	forAll := func(change func(*machine)) func(*network) {
 		return func(n *network) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/wire"
 )
 
@@ -89,6 +90,7 @@ func TestFullSwarmMakesRoomAfterADownloadHasEnded(t *testing.T) {
 }
 
 func TestMemoryIsLimitedWhateverPeersReport(t *testing.T) {
+	testset.Slow(t)
 	measure := func() int64 {
 		var m runtime.MemStats
 		runtime.GC()
