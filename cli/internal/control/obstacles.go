@@ -25,8 +25,8 @@ import (
 
 // This file gives the line "reach" and the error "not found" the findings of doctor.
 
-// reachChecker finds out who can reach this peer, what is in the way, and with which flags others find it. It owns the
-// results of the last tests of the network.
+// reachChecker tests who can reach this peer, and names the obstacles. It also chooses the flags that others need to find this
+// peer. It owns the results of the last network tests.
 type reachChecker struct {
 	home         string
 	node         *node.Node

@@ -188,7 +188,7 @@ func TestPurePackagesHaveNoSideEffects(t *testing.T) {
 // opensItself lists the exceptions of TestFilesAreOpenedByOsfile.
 var opensItself = []string{
 	"cli/release",
-	"share/internal/system/disk/identity_windows.go", // it opens files without access to their data, which is in nobody's way
+	"share/internal/system/disk/identity_windows.go", // it asks for no access to a file's data, so it blocks no other program
 }
 
 // TestFilesAreOpenedByOsfile checks that no package opens or renames files by package os, or by os.Root.Rename. On
