@@ -26,7 +26,7 @@ func Parts() []Part {
 		{"Groups", strings.Fields("groups recovery")},
 		{"Look up", strings.Fields("reference speed names first-steps-fr")},
 		{"For developers", strings.Fields(`developing testing embedding
-			protocols protocols-discovery protocols-offers protocols-sync protocols-recipes protocols-swarm`)},
+			protocols protocols-discovery protocols-offers protocols-sync protocols-recipes protocols-swarm protocols-packs`)},
 	}
 }
 

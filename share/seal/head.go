@@ -29,12 +29,21 @@ type Head struct {
 	Size int64
 	// ID is the content ID of the plain file, or of the directory's listing. b3sum and p2pshare id print it.
 	ID content.ID
-	// Key decrypts the file data.
+
+	// Only format 1 has the next three fields. Key decrypts the file data.
 	Key Key
 	// Index is the range of a directory's listing in the plain bytes: offset and length.
 	Index [2]int64
 	// Attrs is the range of the directory's times and modes, which follow the listing. Its length may be 0.
 	Attrs [2]int64
+
+	// Only format 2 has the next three fields. Table is the encoded link to the table of a directory, or to the bytes of a file.
+	Table []byte
+	// Packs is the content ID of the lines that the packs have in the listing of the sealed directory.
+	Packs content.ID
+	// Secrets is a result of WrapSecrets.
+	Secrets []byte
+
 	// Original has the mode and time of a file. For a directory, it shows whether those of its files have changed.
 	Original names.Original
 	// Made is when the version was sealed, in whole seconds.
@@ -44,6 +53,9 @@ type Head struct {
 	// Proof is set by OpenHead. Seal ignores it.
 	Proof Proof
 }
+
+// HasPacks reports whether h has format 2, in which versions share their parts.
+func (h Head) HasPacks() bool { return len(h.Table) > 0 }
 
 // Proof is the evidence that an owner has sealed a head. Everybody who knows the ID of a reader can seal
 // something for that reader, and a reader can change what it has opened. But only peers that have the owner's
@@ -96,25 +108,36 @@ type headJSON struct {
 	Kind    names.Kind `json:"kind"`
 	Size    int64      `json:"size"`
 	ID      content.ID `json:"id"`
-	Key     string     `json:"key"` // base64
+	Key     string     `json:"key,omitempty"` // base64
 	Index   []int64    `json:"index,omitempty"`
 	Attrs   []int64    `json:"attrs,omitempty"`
+	Table   []byte     `json:"table,omitempty"`
+	Packs   content.ID `json:"packs,omitzero"`
+	Secrets []byte     `json:"secrets,omitempty"`
 	Made    time.Time  `json:"made"`
 	Readers []string   `json:"readers,omitempty"`
 
 	Original string `json:"original,omitempty"`
 }
 
-const headVersion = 1
+// The versions of a head.
+const (
+	withData  = 1
+	withPacks = 2
+)
 
 // encodeJSON returns the JSON of h in one line.
 func (h Head) encodeJSON() ([]byte, error) {
 	if err := h.checkFields(); err != nil {
 		return nil, err
 	}
-	j := headJSON{V: headVersion, Name: string(h.Name), Kind: h.Kind, Size: h.Size, ID: h.ID,
-		Key: base64.StdEncoding.EncodeToString(h.Key[:]), Made: h.Made.UTC().Truncate(time.Second), Original: h.Original.String()}
-	if h.Kind == names.KindDir {
+	j := headJSON{V: withPacks, Name: string(h.Name), Kind: h.Kind, Size: h.Size, ID: h.ID,
+		Table: h.Table, Packs: h.Packs, Secrets: h.Secrets, Made: h.Made.UTC().Truncate(time.Second), Original: h.Original.String()}
+	if !h.HasPacks() {
+		j.V = withData
+		j.Key = base64.StdEncoding.EncodeToString(h.Key[:])
+	}
+	if !h.HasPacks() && h.Kind == names.KindDir {
 		j.Index = h.Index[:]
 		j.Attrs = h.Attrs[:]
 	}
@@ -172,10 +195,10 @@ func decodeHead(data []byte) (Head, error) {
 	if strictjson.Decode(data, &version) != nil {
 		return Head{}, fmt.Errorf("%w: it is not strict JSON", ErrBadHead)
 	}
-	if version.V > headVersion {
-		return Head{}, fmt.Errorf("%w: it has version %d, and this program reads version %d", ErrNewVersion, version.V, headVersion)
+	if version.V > withPacks {
+		return Head{}, fmt.Errorf("%w: it has version %d, and this program reads version %d", ErrNewVersion, version.V, withPacks)
 	}
-	if version.V != headVersion {
+	if version.V < withData {
 		return Head{}, fmt.Errorf("%w: it has version %d", ErrBadHead, version.V)
 	}
 	var j headJSON
@@ -183,17 +206,12 @@ func decodeHead(data []byte) (Head, error) {
 		return Head{}, fmt.Errorf("%w: a field has the wrong type", ErrBadHead)
 	}
 	h := Head{Name: names.Name(j.Name), Kind: j.Kind, Size: j.Size, ID: j.ID, Made: j.Made, Original: names.ParseOriginal(j.Original)}
-	key, err := base64.StdEncoding.Strict().DecodeString(j.Key)
-	if err != nil || len(key) != len(h.Key) {
-		return Head{}, fmt.Errorf("%w: it has no key", ErrBadHead)
-	}
-	h.Key = Key(key)
-	if j.Kind == names.KindDir {
-		if len(j.Index) != 2 || len(j.Attrs) != 2 {
-			return Head{}, fmt.Errorf("%w: a folder without an index", ErrBadHead)
-		}
-		h.Index = [2]int64(j.Index)
-		h.Attrs = [2]int64(j.Attrs)
+	if j.V == withPacks {
+		h.Table = j.Table
+		h.Packs = j.Packs
+		h.Secrets = j.Secrets
+	} else if err := h.decodeDataFields(j); err != nil {
+		return Head{}, err
 	}
 	for _, text := range j.Readers {
 		id, err := peer.Decode(text)
@@ -208,13 +226,29 @@ func decodeHead(data []byte) (Head, error) {
 	return h, nil
 }
 
+func (h *Head) decodeDataFields(j headJSON) error {
+	key, err := base64.StdEncoding.Strict().DecodeString(j.Key)
+	if err != nil || len(key) != len(h.Key) {
+		return fmt.Errorf("%w: it has no key", ErrBadHead)
+	}
+	h.Key = Key(key)
+	if j.Kind == names.KindDir {
+		if len(j.Index) != 2 || len(j.Attrs) != 2 {
+			return fmt.Errorf("%w: a folder without an index", ErrBadHead)
+		}
+		h.Index = [2]int64(j.Index)
+		h.Attrs = [2]int64(j.Attrs)
+	}
+	return nil
+}
+
 // checkFields returns an error for a head that Seal must not write and OpenHead must not return.
 func (h Head) checkFields() error {
 	bad := func(reason string) error { return fmt.Errorf("%w: %s", ErrBadHead, reason) }
 	if n, err := names.ParseName(string(h.Name)); err != nil || n != h.Name {
 		return bad("its name is invalid")
 	}
-	if h.ID.IsZero() || h.Key == (Key{}) {
+	if h.ID.IsZero() || (h.Key == (Key{}) && !h.HasPacks()) {
 		return bad("it has no content ID or no key")
 	}
 	if content.CheckSize(h.Size) != nil {
@@ -232,6 +266,9 @@ func (h Head) checkFields() error {
 			return bad("a file has an index")
 		}
 	case names.KindDir:
+		if h.HasPacks() {
+			break
+		}
 		validLengths := h.Index[1] >= 0 && h.Index[1] <= indexMax && h.Attrs[1] >= 0 && h.Attrs[1] <= indexMax
 		if !validLengths || h.Index[0] != h.Size || h.Attrs[0] != h.Size+h.Index[1] {
 			return bad("its index is in the wrong place")

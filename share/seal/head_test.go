@@ -181,7 +181,8 @@ func edited(t testing.TB, old, new string) string {
 
 // badHeads are replacements in the JSON of testHead that make it invalid.
 var badHeads = []struct{ old, new, why string }{
-	{`"v":1`, `"v":2`, "a later version"},
+	{`"v":1`, `"v":3`, "a later version"},
+	{`"v":1`, `"v":2`, "format 2 without a table"},
 	{`"v":1`, `"v":1,"v":1`, "a key twice"},
 	{`"v":1,`, ``, "no version"},
 	{`"taxes"`, `"../taxes"`, "a path as its name"},
@@ -210,7 +211,7 @@ func TestBadHeadsAreRefused(t *testing.T) {
 	if h, err := decodeHead([]byte(edited(t, `"v":1`, `"later":[{}],"v":1`))); err != nil || !cmp.Equal(h, testHead(ann)) {
 		t.Errorf("with an unknown key: %+v, %v", h, err)
 	}
-	if _, err := decodeHead([]byte(edited(t, `"v":1`, `"v":2`))); !errors.Is(err, ErrNewVersion) {
+	if _, err := decodeHead([]byte(edited(t, `"v":1`, `"v":3`))); !errors.Is(err, ErrNewVersion) {
 		t.Errorf("a later version: %v", err)
 	}
 	for _, tt := range badHeads {

@@ -148,6 +148,9 @@ func decodeNote(plain []byte) (Note, error) {
 		if err != nil {
 			return Note{}, fmt.Errorf("%w: %w", ErrBadNote, err)
 		}
+		if h.HasPacks() {
+			return Note{}, fmt.Errorf("%w: an item is not a single encrypted file", ErrBadNote)
+		}
 		n.Heads = append(n.Heads, h)
 	}
 	return n, nil
