@@ -107,6 +107,9 @@ type PinOrder struct {
 // ErrUnchanged is returned for PinOrder.Except.
 var ErrUnchanged = pinning.ErrUnchanged
 
+// ErrLacksPacks is returned by PinJob.Complete for a sealed version that can't be completed. The next version can.
+var ErrLacksPacks = pinning.ErrLacksPacks
+
 // PinTarget is a path, or else a content.
 type PinTarget struct {
 	Path       string     // absolute
@@ -120,10 +123,16 @@ type PinTarget struct {
 type SealedOrder struct {
 	Path          string
 	Head          seal.Head
-	Seen          Expect               // log index of the name's binding before the sealing; no other version is replaced
-	LeftOut       int64                // number of files that could not be sealed
-	CannotRestore bool                 // the recovery phrase may not read the group; may be set until PinJob.Complete
-	Progress      func(share.Progress) // of the comparison after the wait
+	Entries       []share.Entry // the listing of a directory
+	Omitted       []string      // as in share.SealingResult
+	Seen          Expect        // log index of the name's binding before the sealing; no other version is replaced
+	LeftOut       int64         // number of files that could not be sealed
+	CannotRestore bool          // the recovery phrase may not read the group; may be set until PinJob.Complete
+
+	// Look describes Path as it is now.
+	Look func(context.Context) (share.SealingResult, error)
+	// LacksPacks reports whether a member needs a pack that nobody can supply. The wait then ends with ErrLacksPacks.
+	LacksPacks func(context.Context) bool
 }
 
 // PinJob is a request whose pin exists, but may have no replicas yet. Complete waits for them, and Close ends the job. Its

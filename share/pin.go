@@ -10,7 +10,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/add"
-	"github.com/p2pshare/p2pshare/share/internal/add/sealing"
 	"github.com/p2pshare/p2pshare/share/internal/store/access"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -80,18 +79,6 @@ func (l *Library) OmittedFromShare(ctx context.Context, path string) ([]string, 
 		}
 		r.Path = cmp.Or(r.Path, path) // it may have no record
 		return l.adder.ListOmitted(ctx, r)
-	})
-}
-
-// OmittedFromSeal is like OmittedFromShare, for the entries that SealForPin leaves out.
-func (l *Library) OmittedFromSeal(ctx context.Context, path string, includeHidden bool) ([]string, error) {
-	return runUntilClose(ctx, l, func(ctx context.Context) ([]string, error) {
-		chosen, err := sealing.Selection{Hidden: includeHidden}.AddOptionsOfShare(l.access, path)
-		if err != nil {
-			return nil, err
-		}
-		sealed := catalog.HowAdded{Hidden: chosen.Hidden, Inherited: chosen.Rules.ListInherited()}
-		return l.adder.ListOmitted(ctx, catalog.Record{Share: Share{Path: path, Owner: report.Owner{Kind: report.OwnerPin}}, How: &sealed})
 	})
 }
 

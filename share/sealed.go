@@ -2,58 +2,161 @@ package share
 
 import (
 	"context"
-	"io"
 	"os"
 	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/add/backup"
 	"github.com/p2pshare/p2pshare/share/internal/add/sealing"
 	"github.com/p2pshare/p2pshare/share/internal/lookup/reader"
 	"github.com/p2pshare/p2pshare/share/report"
-	"github.com/p2pshare/p2pshare/share/seal"
 )
 
-// Names of the files in a sealed directory; see package seal.
-const (
-	SealedKeys = reader.SealedKeys
-	SealedData = reader.SealedData
-)
+// SealedKeys is the name of the file with the head in a sealed directory; see package seal.
+const SealedKeys = reader.SealedKeys
 
 // MeantOf returns a Meant for the entry of a group's index, which may be sealed, so that it can be opened
 // without Look.
 func MeantOf(e Indexed) Meant { return reader.ResolvedFromIndex(e) }
 
-// SealForPin encrypts the file or directory at path, and writes the sealed data to w. It begins again if a file changes, so w must
-// be io.Discard or an empty file. The fields Made and Readers of the head are not set. progress may be nil.
+// Sealing makes the next version of a sealed pin, in a directory two levels below "sealed" in the data directory. It is used by one
+// goroutine, and only one may exist for a directory. The version shares the parts of the one before, and only changed files are read.
 //
-// It leaves out the same files as a share of the directory, or as Library.Add by default. It also leaves out the entries that are
-// restricted and not for all of the readers. This peer may read everything. b, which may be nil, says what stands in for the files
-// that can't be read, and gets those that are found busy. problems lists the first files that the version does not have as they
-// are, and count is the number of all.
-func (l *Library) SealForPin(ctx context.Context, path string, includeHidden bool, readers []peer.ID, b *Backup, w io.Writer, progress func(report.Progress)) (h seal.Head, problems []report.Problem, count int64, err error) {
-	err = callIfOpen(l, func() error {
-		if err := l.mounts.Check(path); err != nil {
-			return err
+//	s := library.BeginSealing(dir, pinned)
+//	defer s.Close()
+//	result, err := s.Seal(ctx, request, members)
+//	err = s.Commit(keys)                   // then the directory can be pinned
+//	err = library.EndSealing(dir, version) // when the members have it
+type Sealing struct {
+	library *Library
+	version *sealing.Version
+}
+
+// SealingRequest says what a version is made of. It leaves out the same files as a share of the directory, or as Library.Add by
+// default. It also leaves out the entries that are restricted and not for all of the readers. This peer may read everything.
+type SealingRequest struct {
+	Path     string
+	Hidden   bool
+	Readers  []peer.ID
+	Backup   *Backup               // says what stands in for the files that can't be read, and gets those that are found busy; may be nil
+	Progress func(report.Progress) // may be nil
+}
+
+// SealingMembers says who has the version that is pinned.
+type SealingMembers struct {
+	HaveAll  bool      // a member that is online has a complete and intact replica
+	Online   []peer.ID // the members that are online and may have some of it, including this peer
+	AnyNeeds bool      // one of them is to store the next version
+}
+
+// SealingResult describes a version. Its fields are:
+//
+//	Head             without Made, Readers and Secrets
+//	Problems         the files that the version does not have as they are
+//	Entries          the listing of a directory
+//	Omitted          like the result of Library.OmittedFromShare
+//	HasOpenDatabase  a program has a database open, whose committed rows the version has
+type SealingResult = sealing.Result
+
+// BeginSealing begins a version. pinned is the ID of the sealed directory that the group has now, or zero.
+func (l *Library) BeginSealing(dir string, pinned content.ID) *Sealing {
+	return &Sealing{l, l.stages.Begin(dir, pinned)}
+}
+
+// LastKeys returns the file keys of the version that s continues, or nil if this peer has not sealed it. That version is either the
+// pinned one, or was made from it and is not pinned.
+func (s *Sealing) LastKeys() (keys []byte, isPinned bool) { return s.version.LastKeys() }
+
+// StartOver makes s share nothing with earlier versions.
+func (s *Sealing) StartOver() { s.version.StartOver() }
+
+// ShareWith reads the table of the pinned version, unless this peer remembers it. The caller must have checked that the owner has
+// sealed it. secrets are those of its head, or nil. After an error, s shares nothing.
+func (s *Sealing) ShareWith(ctx context.Context, pinned Indexed, secrets []byte) error {
+	return s.version.ShareWith(ctx, pinned, secrets)
+}
+
+// HasTable reports whether Seal gives unchanged files the same head as the version that s continues.
+func (s *Sealing) HasTable() bool { return s.version.HasTable() }
+
+// Secrets returns the secrets for the head.
+func (s *Sealing) Secrets() []byte { return s.version.Secrets() }
+
+// Look returns the content that Seal would encrypt. The head has no table.
+func (s *Sealing) Look(ctx context.Context, q SealingRequest) (SealingResult, error) {
+	return s.read(ctx, q, s.version.Look)
+}
+
+// Seal encrypts what the members lack. It begins again if a file changes. After an error, s can only be closed.
+func (s *Sealing) Seal(ctx context.Context, q SealingRequest, m SealingMembers) (SealingResult, error) {
+	return s.read(ctx, q, func(ctx context.Context, q sealing.Request) (sealing.Result, error) {
+		return s.version.Seal(ctx, q, sealing.Members(m))
+	})
+}
+
+func (s *Sealing) read(ctx context.Context, q SealingRequest, run func(context.Context, sealing.Request) (sealing.Result, error)) (SealingResult, error) {
+	l := s.library
+	return runUntilClose(ctx, l, func(ctx context.Context) (SealingResult, error) {
+		if err := l.mounts.Check(q.Path); err != nil {
+			return SealingResult{}, err
 		}
 
-		chosen, err := sealing.Selection{Hidden: includeHidden}.AddOptionsOfShare(l.access, path)
+		chosen, err := sealing.Selection{Hidden: q.Hidden}.AddOptionsOfShare(l.access, q.Path)
 		if err != nil {
-			return err
+			return SealingResult{}, err
 		}
-		chosen.Check, err = l.newReaderCheck(ctx, path, readers)
+		chosen.Check, err = l.newReaderCheck(ctx, q.Path, q.Readers)
 		if err != nil {
-			return err
+			return SealingResult{}, err
 		}
-		head, left, err := sealing.SealForPin(ctx, l.adder.Backups, (*backup.Options)(b), path, chosen, w, progress)
-		if err == nil {
-			h = head
-			problems = left.First
-			count = left.Count
-		}
-		return err
+		return run(ctx, sealing.Request{Path: q.Path, Chosen: chosen, Backup: (*backup.Options)(q.Backup), Progress: q.Progress})
 	})
-	return h, problems, count, err
+}
+
+// Remember takes the place of Commit if the files are those of the pinned version, so that the next version need not read them.
+func (s *Sealing) Remember() error { return s.version.Remember() }
+
+// Commit completes the directory with the result of Seal and this file keys. A record of the directory then has all packs of the
+// version, also those that are not on the disk.
+func (s *Sealing) Commit(keys []byte) error { return s.version.Commit(keys) }
+
+// LacksPacks reports whether a member needs a pack of the version that neither this peer nor any of the members can supply.
+func (s *Sealing) LacksPacks(ctx context.Context, m SealingMembers) bool {
+	return s.version.LacksPacks(ctx, sealing.Members(m))
+}
+
+// Close removes the packs of a version that was not committed.
+func (s *Sealing) Close() { s.version.Close() }
+
+// EndSealing removes a sealed directory. If it has the version pinned, the next one will share its parts.
+func (l *Library) EndSealing(dir string, pinned content.ID) error { return l.stages.End(dir, pinned) }
+
+// ForgetSealings removes what this peer remembers of the sealed directories for which isUnpinned returns true.
+func (l *Library) ForgetSealings(isUnpinned func(dir string) bool) error {
+	return l.stages.Forget(isUnpinned)
+}
+
+// VerifySealed downloads and decrypts a sealed content, checks its content ID and those of its files, and saves nothing. It calls
+// progress with the size of each file.
+func (l *Library) VerifySealed(ctx context.Context, e Indexed, progress func(int64)) error {
+	return l.opener.VerifySealed(ctx, e, progress)
+}
+
+func (l *Library) openPacked(ctx context.Context, e Indexed) (*reader.Packed, error) {
+	return l.opener.OpenPacked(ctx, e.Sealed, e.Holders, reader.Options{})
+}
+
+// findLacking returns the files that the replicas of a member lack, or have with damage.
+func (l *Library) findLacking(ctx context.Context, member peer.ID, files []Entry) []Entry {
+	if member != l.node.ID() {
+		return l.engine.FindLacking(ctx, member, files)
+	}
+	return slices.DeleteFunc(slices.Clone(files), func(e Entry) bool {
+		_, isStored, _ := l.catalog.Replicas.GetStored(e.ID) // false after an error
+		damage, err := l.catalog.Replicas.DamageOf(e.ID)
+		return isStored && len(damage) == 0 && err == nil
+	})
 }
 
 // newReaderCheck returns nil if the readers may get all that is at path.

@@ -15,8 +15,8 @@
 // proves that the owner has sealed it; see seal.Head.SealedBy. Peers with this key, and restores, accept
 // nothing else under the owner's names.
 //
-// Begin with Index.Resolve. versions.go, secondname.go and namesakes.go find earlier versions, stage.go encrypts for the readers
-// that choice.go finds, and owner.go stores what a recovery phrase needs.
+// Begin with Index.Resolve. versions.go, secondname.go and namesakes.go find earlier versions, stage.go and next.go encrypt for
+// the readers that choice.go finds, and owner.go stores what a recovery phrase needs.
 package sealed
 
 import (
@@ -493,35 +493,10 @@ func (x *Index) decryptHead(keys io.Reader) (seal.Head, error) {
 // files, and saves nothing. If the argument progress is set, it is called with the number of bytes of each
 // file.
 func (x *Index) Verify(ctx context.Context, p share.Indexed, progress func(int64)) error {
-	data, err := x.cfg.Library.Open(ctx, share.What{ID: p.Sealed.ID, Kind: share.KindDir, Peers: p.Holders}, share.OpenOptions{Path: share.SealedData})
-	if err != nil {
-		return err
+	if progress == nil {
+		progress = func(int64) {}
 	}
-	defer data.Close()
-	h := p.Sealed.Head
-	plain, err := h.Open(data, data.Size())
-	if err != nil {
-		return err
-	}
-	verify := func(id content.ID, offset, size int64) error {
-		err := seal.Copy(io.Discard, io.NewSectionReader(plain, offset, size), size, id)
-		if err == nil && progress != nil {
-			progress(size)
-		}
-		return err
-	}
-	if h.Kind == share.KindFile {
-		return verify(h.ID, 0, h.Size)
-	}
-	for f, err := range h.Files(plain) {
-		if err == nil && f.Kind == share.KindFile {
-			err = verify(f.ID, f.Offset, f.Size)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return x.cfg.Library.VerifySealed(ctx, p, progress)
 }
 
 // PinOf returns the name in the group of the sealed content that Resolve finds. It returns false if there is

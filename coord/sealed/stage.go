@@ -5,12 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -43,6 +40,7 @@ type StageOptions struct {
 	// Nil: those of the version that was sealed last.
 	Readers  []peer.ID
 	Replace  bool                 // an earlier version in the group may be replaced
+	Renews   content.ID           // without Replace: a sealed directory that may be replaced, because it can't be completed
 	Hidden   bool                 // include hidden files even if the earlier versions lack them
 	Progress func(share.Progress) // may be nil
 
@@ -60,33 +58,19 @@ type Staged struct {
 	Removed []peer.ID       // readers of the version in the group that can't open this one
 	Problem []share.Problem // files that are missing, for example because they could not be read
 	LeftOut int64           // number of these files
-	Release func()
+	Entries []share.Entry   // the listing of a directory
+	Omitted []string        // as in share.SealingResult
+
+	// Look describes the user's files as they are now.
+	Look func(context.Context) (share.SealingResult, error)
+	// LacksPacks reports whether a member needs a pack of the pinned version that nobody can supply. Another Stage then seals
+	// its parts again.
+	LacksPacks func(context.Context) bool
+	Release    func()
 }
 
-// version is a version that was sealed before: in the group, or by an interrupted Stage.
-type version struct {
-	known bool // false: there is none, or this peer can't open it, or the owner has not sealed it
-	data  bool // its encrypted data is available
-	head  seal.Head
-}
-
-// isReusableForReaders reports whether the data of v can be used again for these readers. After the removal of a
-// reader, a content needs a new key.
-func (v version) isReusableForReaders(plain seal.Head, readers []peer.ID) bool {
-	attrs := v.head.Original.Attrs // they are part of the data; zero for a file, and in heads of version 0.1.0
-	hasSameAttrs := attrs.IsZero() || attrs == plain.Original.Attrs
-	return v.data && v.head.ID == plain.ID && hasSameAttrs &&
-		!slices.ContainsFunc(v.head.Readers, func(p peer.ID) bool { return !slices.Contains(readers, p) })
-}
-
-// hasCurrentHead reports whether the file "keys" of v can stay as well.
-func (v version) hasCurrentHead(plain seal.Head, readers []peer.ID) bool {
-	return slices.Equal(readers, v.head.Readers) && (plain.Kind == share.KindDir || v.head.Original == plain.Original)
-}
-
-// Stage encrypts a file or directory into a directory below Config.Dir. If the group already has the same
-// plain bytes, it only writes the file "keys" again for the new readers, and the members copy nothing again. But if
-// a reader was removed, it encrypts everything with a new key.
+// Stage encrypts a file or directory into a directory below Config.Dir. It encrypts only the parts that the version in the group
+// lacks, so new readers need only a new file "keys". But if a reader was removed, it encrypts everything again.
 //
 // Errors: ErrNoOwner, ErrBusy, ErrOtherVersion, ErrUnknownReaders, share.ErrModified and share.ErrNotShareable.
 func (x *Index) Stage(ctx context.Context, o StageOptions) (s Staged, err error) {
@@ -122,7 +106,8 @@ func (x *Index) Stage(ctx context.Context, o StageOptions) (s Staged, err error)
 		}
 	}()
 
-	if err := x.prepareSealedVersion(ctx, group, o, owner, &s); err != nil {
+	next := &nextVersion{Index: x, group: group, options: o, owner: owner, staged: &s}
+	if err := next.prepare(ctx); err != nil {
 		return Staged{}, err
 	}
 	s.Release = release
@@ -136,174 +121,6 @@ func (x *Index) sealedDir(k coord.Known, pin share.Name) string {
 
 // GroupOf returns the ID of the group for which a directory was sealed.
 func GroupOf(dir string) string { return filepath.Base(filepath.Dir(dir)) }
-
-func (x *Index) prepareSealedVersion(ctx context.Context, group coord.Known, o StageOptions, owner Owner, s *Staged) error {
-	left := x.loadInterruptedVersion(ctx, s.Dir, s.Pin, owner)
-	pinned, unopened, err := x.openPinnedVersion(ctx, o, s)
-	if err != nil {
-		return err
-	}
-	bound := !s.Pinned.ID.IsZero()
-	var chosen choice
-	switch {
-	case pinned.known:
-		chosen, unopened = x.findChoice(ctx, group, s.Pinned, pinned.head)
-	case bound:
-		last := readLastVersion(s.Dir).lastChoice()
-		chosen.Hidden = last.Hidden || last.Made.IsZero() // this device has no earlier version to follow
-	case left.known:
-		chosen.Readers = left.head.Readers
-	}
-	hadHidden := chosen.Hidden || pinned.head.Original.Hidden
-	o.Hidden = includesHidden(o, bound, hadHidden)
-	readers := x.chooseReaders(o.Readers, chosen)
-	backup := new(x.cfg.Coord.BackupOf(group, s.Pin, o.Path))
-	var plain seal.Head
-	if pinned.known || left.known {
-		now, problems, count, err := x.cfg.Library.SealForPin(ctx, o.Path, o.Hidden, readers, backup, io.Discard, o.Progress)
-		if err != nil {
-			return err
-		}
-		plain = now
-		s.Problem = problems
-		s.LeftOut = count
-	}
-	if bound && !o.Replace && !(pinned.known && pinned.head.ID == plain.ID) {
-		if !pinned.known {
-			return ErrOtherVersion
-		}
-		return fmt.Errorf("%w, made on %s", ErrOtherVersion, pinned.head.Made.Local().Format(time.DateOnly))
-	}
-	if unopened != nil && o.Readers == nil {
-		return fmt.Errorf("%w: %w", ErrUnknownReaders, unopened)
-	}
-	s.Removed = listRemoved(pinned.head.Readers, readers)
-	keepsChoice := unopened == nil && slices.Equal(readers, x.readersWithSelf(chosen.Readers)) // a new one needs a new head
-	if plain.Kind == share.KindDir && o.Hidden && !hadHidden {
-		keepsChoice = false
-	}
-	useLeft := left.isReusableForReaders(plain, readers)
-	usePinned := pinned.isReusableForReaders(plain, readers)
-	switch {
-	case useLeft && (!usePinned || left.head.Key == pinned.head.Key):
-		s.Head = left.head
-		isPinned := pinned.known && pinned.head.Made.Equal(left.head.Made)
-		if isPinned && keepsChoice && left.hasCurrentHead(plain, readers) {
-			return nil // members are copying this version from here
-		}
-	case usePinned:
-		s.Head = pinned.head
-		if keepsChoice && pinned.hasCurrentHead(plain, readers) {
-			s.Ready = true
-			return nil
-		}
-		err = x.downloadSealedData(ctx, s.Pinned, s.Dir)
-	default:
-		err = writeSealedData(s.Dir, func(w io.Writer) (err error) {
-			s.Head, s.Problem, s.LeftOut, err = x.cfg.Library.SealForPin(ctx, o.Path, o.Hidden, readers, backup, w, o.Progress)
-			return err
-		})
-	}
-	if err != nil {
-		return err
-	}
-	if plain.Kind == share.KindFile && plain.ID == s.Head.ID {
-		s.Head.Original = plain.Original
-	}
-	if plain.Kind == share.KindDir && o.Hidden { // reused data may be from before this choice
-		s.Head.Original.Hidden = true
-	}
-	s.Head.Made = time.Now().UTC().Truncate(time.Second)
-	s.Head.Readers = readers
-	s.Head.Name = o.Name
-	for _, earlier := range []time.Time{chosen.Made, readLastVersion(s.Dir).lastChoice().Made} { // the clock may have been set back
-		if !s.Head.Made.After(earlier) {
-			s.Head.Made = earlier.Add(time.Second)
-		}
-	}
-	return writeKeysFile(s.Dir, s.Head, owner)
-}
-
-// chooseReaders returns the readers that the user has named, or else those of an earlier choice.
-func (x *Index) chooseReaders(named []peer.ID, earlier choice) []peer.ID {
-	if named == nil {
-		named = earlier.Readers
-	}
-	return x.readersWithSelf(named)
-}
-
-// loadInterruptedVersion returns the version that an interrupted Stage has left in dir. It reads and verifies all of
-// it, because the files may be damaged after a power failure.
-func (x *Index) loadInterruptedVersion(ctx context.Context, dir string, pin share.Name, owner Owner) (v version) {
-	keys, err := osfile.Open(filepath.Join(dir, string(share.SealedKeys)))
-	if err != nil {
-		return v
-	}
-	defer keys.Close()
-	data, err := osfile.Open(filepath.Join(dir, string(share.SealedData)))
-	if err != nil {
-		return v
-	}
-	defer data.Close()
-	stop := context.AfterFunc(ctx, func() { data.Close() }) // ends a long check
-	defer stop()
-	v.head, err = x.decryptHead(keys)
-	v.known = err == nil && v.head.SealedBy(seal.Key(owner.NameKey), pin) && isIntact(v.head, data)
-	v.data = v.known
-	return v
-}
-
-// isIntact reads the whole encrypted file, and reports whether that file belongs to h and is undamaged.
-func isIntact(h seal.Head, data *os.File) bool {
-	info, err := data.Stat()
-	if err != nil {
-		return false
-	}
-	plain, err := h.Open(data, info.Size())
-	if err != nil {
-		return false
-	}
-	_, err = io.Copy(io.Discard, io.NewSectionReader(plain, 0, plain.Size()))
-	return err == nil
-}
-
-// openPinnedVersion sets s.Pinned to the entry in the group, and opens that version. If this is impossible, unopened is
-// the reason: for example, this peer is not one of its readers, or another member has replaced it.
-func (x *Index) openPinnedVersion(ctx context.Context, o StageOptions, s *Staged) (v version, unopened, err error) {
-	entries, err := x.cfg.Coord.ResolveCurrent(ctx, o.Group, s.Pin)
-	if errors.Is(err, share.ErrNotFound) {
-		return v, nil, nil
-	}
-	if err != nil {
-		return v, nil, err
-	}
-	s.Pinned = entries[0]
-	copied, err := x.hasReplicas(ctx, s.Pinned)
-	if err != nil {
-		return v, nil, err
-	}
-	if l := readLastVersion(s.Dir); l.Pinned == s.Pinned.ID && !copied {
-		return version{known: true, head: seal.Head{ID: l.ID, Made: l.Made, Readers: l.Readers, Original: share.Original{Hidden: l.Hidden}}}, nil, nil
-	}
-	plain, unopened := x.Open(ctx, s.Pinned)
-	if unopened == nil && !plain.Sealed.Own {
-		unopened = replacedError(o.Name)
-	}
-	if unopened == nil {
-		v = version{true, copied, plain.Sealed.Head}
-	}
-	return v, unopened, ctx.Err()
-}
-
-// hasReplicas reports whether the group has replicas of a pinned content.
-func (x *Index) hasReplicas(ctx context.Context, p share.Indexed) (bool, error) {
-	k, err := x.cfg.Coord.FindKnown(p.Group)
-	if err != nil {
-		return false, err
-	}
-	pins, _, err := x.cfg.Coord.Client(k.ID).PinsOf(ctx, []content.ID{p.ID}, coord.ReadOptions{}, false)
-	return len(pins) == 1 && len(pins[0].Copies)+len(pins[0].Unknown) > 0, err
-}
 
 // lastPinned describes the last version of a content that this peer has pinned. So the content can be pinned again
 // when the members have lost it, and an older version is not mistaken for the current one.
@@ -406,59 +223,6 @@ func (x *Index) Bound(s Staged, id content.ID) error {
 	return osfile.WriteFile(lastVersionPath(s.Dir), text)
 }
 
-// writeSealedData writes the file "data" of a sealed directory, and deletes the file "keys", which is written last. So
-// a directory without keys is not complete, even after a power failure.
-func writeSealedData(dir string, write func(io.Writer) error) error {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	if err := os.Remove(filepath.Join(dir, string(share.SealedKeys))); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	f, err := osfile.OpenFile(filepath.Join(dir, string(share.SealedData)), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(write(f), f.Sync(), f.Close()); err != nil {
-		return errors.Join(err, os.Remove(f.Name())) // it is useless, and the disk may be full
-	}
-	return nil
-}
-
-// downloadSealedData downloads the encrypted data of the version in the group. Adding readers does not change
-// this data.
-func (x *Index) downloadSealedData(ctx context.Context, pinned share.Indexed, dir string) error {
-	return writeSealedData(dir, func(w io.Writer) error {
-		_, err := x.cfg.Library.Get(ctx, share.What{ID: pinned.ID, Kind: share.KindDir, Peers: pinned.Holders},
-			share.GetOptions{Path: share.SealedData, Output: w, NoServe: true, NoActivity: true})
-		return err
-	})
-}
-
-func writeKeysFile(dir string, h seal.Head, owner Owner) error {
-	recovery, err := owner.parseRecipient()
-	if err != nil {
-		return err
-	}
-	to := []seal.Recipient{recovery}
-	for _, p := range h.Readers {
-		r, err := seal.RecipientOf(p)
-		if err != nil {
-			return fmt.Errorf("reader %s: %w", p, err)
-		}
-		to = append(to, r)
-	}
-	temp := filepath.Join(filepath.Dir(dir), "."+filepath.Base(dir))
-	f, err := osfile.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(h.Seal(f, seal.Key(owner.NameKey), to), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return osfile.Rename(temp, filepath.Join(dir, string(share.SealedKeys)))
-}
-
 // reserveSealedDir reserves a sealed directory on this disk. It returns false if another caller uses it. Otherwise the
 // caller must call release.
 func (x *Index) reserveSealedDir(dir string) (release func(), ok bool) {
@@ -481,7 +245,7 @@ func (x *Index) Unstage(ctx context.Context, dir string) error {
 		return err
 	}
 	x.Forget()
-	return osfile.RemoveAll(dir)
+	return x.cfg.Library.EndSealing(dir, readLastVersion(dir).Pinned)
 }
 
 // Forget makes the next call read the groups' pins again.
@@ -516,8 +280,23 @@ func (x *Index) deleteIfUnneeded(ctx context.Context, dir string, unneeded func(
 	if !unneeded(dir) {
 		return 0, nil
 	}
-	if info, err := os.Stat(filepath.Join(dir, string(share.SealedData))); err == nil {
-		freed = info.Size()
+	files, _ := os.ReadDir(dir) // Unstage reports the error
+	for _, f := range files {
+		if info, err := f.Info(); err == nil {
+			freed += info.Size()
+		}
 	}
 	return freed, x.Unstage(ctx, dir)
+}
+
+// ForgetUnpinned removes the file names and keys that this peer remembers of the names that are not pinned any more. It asks no
+// other peer.
+func (x *Index) ForgetUnpinned(ctx context.Context) error {
+	return x.cfg.Library.ForgetSealings(func(dir string) bool {
+		k, err := x.cfg.Coord.FindKnown(GroupOf(dir))
+		if err == nil {
+			_, _, err = x.cfg.Coord.Client(k.ID).Resolve(ctx, filepath.Base(dir), coord.ReadOptions{Stale: true, Local: true})
+		}
+		return errors.Is(err, coord.ErrNoGroup) || errors.Is(err, coord.ErrRemoved) || errors.Is(err, coord.ErrNotFound)
+	})
 }

@@ -80,25 +80,6 @@ func writeEncryptedDir(w io.Writer, k Key, entries []names.Entry, attrs []byte, 
 	return h, out.Close()
 }
 
-// HashDir returns the kind, the size and the ID that WriteDir would return. It opens only the files that have no ID yet.
-func HashDir(entries []names.Entry, open func(names.Path) (io.ReadCloser, error)) (_ Head, err error) {
-	h := Head{Kind: names.KindDir}
-	for i := range entries {
-		e := &entries[i]
-		h.Size += e.Size
-		if e.Kind != names.KindFile || !e.ID.IsZero() {
-			continue
-		}
-		e.ID, err = copyAndHashFile(io.Discard, *e, open)
-		if err != nil {
-			return Head{}, err
-		}
-	}
-
-	h.ID = content.Root(encodeListing(entries))
-	return h, nil
-}
-
 func encodeListing(entries []names.Entry) (listing []byte) {
 	for _, e := range entries {
 		listing = names.AppendEntry(listing, e)

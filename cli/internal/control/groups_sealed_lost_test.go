@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -109,14 +108,14 @@ func TestFailedSealingLeavesNoData(t *testing.T) {
 			if seen != nil {
 				seen(p)
 			}
-			if p.Done > 8<<20 {
+			if p.Done > 40<<20 {
 				cancel()
 			}
 		}})
 		if !errors.Is(err, want) {
 			t.Errorf("seal %s: %v, want %v", filepath.Base(path), err, want)
 		}
-		if left := must(filepath.Glob(filepath.Join(o.ann.home, "sealed", "*", "sealed-*", "data")))(t); len(left) > 0 {
+		if left := stagedPacks(t, o.ann); len(left) > 0 {
 			t.Errorf("sealing %s has left %v", filepath.Base(path), left)
 		}
 	}
@@ -129,13 +128,9 @@ func TestFailedSealingLeavesNoData(t *testing.T) {
 		}
 	})
 	large := filepath.Join(o.ann.dir, "large")
-	must(0, os.WriteFile(large, nil, 0o600))(t)
-	must(0, os.Truncate(large, 1<<42))(t)
-	want := share.ErrNoSpace
-	if runtime.GOOS == "windows" { // the free space is not checked
-		want = context.Canceled
-	}
-	fails(large, want, nil)
+	must(0, os.WriteFile(large, incompressible(48<<20), 0o600))(t) // enough for some packs
+	must(0, os.Truncate(large, 1<<38))(t)
+	fails(large, context.Canceled, nil)
 }
 
 func TestFileThatChangesDuringEachSealingIsMarked(t *testing.T) {

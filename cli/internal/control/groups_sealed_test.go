@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -64,11 +65,17 @@ func newOwner(t *testing.T) (seal.Recovery, *sealed.Owner) {
 	return r, &owner
 }
 
+func incompressible(size int) []byte {
+	data := make([]byte, size)
+	rand.NewChaCha8([32]byte{}).Read(data)
+	return data
+}
+
 // writeTaxes creates a directory with small files, a large one and an empty one.
 func writeTaxes(t *testing.T, in string) (dir string, files map[string][]byte) {
 	t.Helper()
 	dir = filepath.Join(in, "taxes")
-	files = map[string][]byte{"2025/return.pdf": []byte("return"), "2025/scan.tiff": bytes.Repeat([]byte("scan"), 300<<10), "empty": {}, "2025/copy.pdf": []byte("return")}
+	files = map[string][]byte{"2025/return.pdf": []byte("return"), "2025/scan.tiff": incompressible(1200<<10), "empty": {}, "2025/copy.pdf": []byte("return")}
 	for name, data := range files {
 		path := filepath.Join(dir, filepath.FromSlash(name))
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
@@ -109,6 +116,11 @@ func checkFiles(t *testing.T, dir string, files map[string][]byte) {
 // staged returns the sealed directories on the disk of p.
 func staged(t *testing.T, p *running) []string {
 	return must(filepath.Glob(filepath.Join(p.home, "sealed", "*", "sealed-*")))(t)
+}
+
+// stagedPacks returns the packs on the disk of p.
+func stagedPacks(t *testing.T, p *running) []string {
+	return must(filepath.Glob(filepath.Join(p.home, "sealed", "*", "sealed-*", "[0-9a-f]*")))(t)
 }
 
 func TestSealedPinIsReadByItsReaders(t *testing.T) {
@@ -197,12 +209,12 @@ func TestSealedFileHasItsContentID(t *testing.T) {
 	}
 }
 
-// dataOf returns the content ID of the encrypted data of taxes.
+// dataOf returns the content ID of the only pack of taxes.
 func (o *office) dataOf(t *testing.T) string {
 	t.Helper()
 	for _, p := range listed(t, "pins", o.client[o.ann].Pins(t.Context(), nil)) {
 		for _, e := range listed(t, "entries", o.client[o.ann].Entries(t.Context(), EntriesRequest{What: p.ID.String()})) {
-			if e.Path == "data" {
+			if e.Path != "keys" {
 				return e.ID.String()
 			}
 		}
@@ -295,13 +307,13 @@ func TestInterruptedSealedPin(t *testing.T) {
 	if first.LeftOut != 1 || again.LeftOut != 1 {
 		t.Errorf("%d, then %d files are reported as left out", first.LeftOut, again.LeftOut)
 	}
-	if again.Dir != first.Dir || again.Head.Key != first.Head.Key {
+	if again.Dir != first.Dir || again.Head.Packs != first.Head.Packs {
 		t.Errorf("the second attempt does not continue: %+v, then %+v", first, again)
 	}
-	data := filepath.Join(first.Dir, "data")
+	data := stagedPacks(t, o.ann)[0]
 	size := must(os.Stat(data))(t).Size()
 	must(0, errors.Join(os.Truncate(data, size/2), os.Truncate(data, size)))(t) // as after a power failure
-	if repaired := o.stage(t, dir); repaired.Head.Key == first.Head.Key {
+	if repaired := o.stage(t, dir); repaired.Head.Packs == first.Head.Packs {
 		t.Error("damaged data is pinned")
 	}
 

@@ -207,6 +207,10 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 		defer a.patcher.backup.Close()
 	}
 
+	if a.isDir && a.adder.Files.IsTemporary(a.path) {
+		a.patcher.sealedID, a.patcher.unstaged = a.adder.DescribeSealed(a.path)
+	}
+
 	a.buildParts()
 	if a.watch != nil {
 		a.watch.HowAdded = a.describeOptions()

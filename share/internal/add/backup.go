@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/add/backup"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/listing"
@@ -28,10 +29,35 @@ type patcher struct {
 
 	backup  *backup.Reading
 	patched *catalog.Patched // nil: the record has exactly the user's files
+
+	// Only for the directory of a sealed version: its ID, and the packs that it has besides the files on the disk.
+	sealedID content.ID
+	unstaged []names.Entry
+}
+
+// listUnstaged returns the patch for a sealed version. The members have these packs, or this peer makes them when it is asked.
+func (pt *patcher) listUnstaged() *backup.Patch {
+	p := &backup.Patch{Parts: map[names.Path]*backup.Part{}}
+	for _, e := range pt.unstaged {
+		p.Parts[e.Path] = &backup.Part{Entry: e}
+	}
+	pt.patched = &catalog.Patched{}
+	return p
+}
+
+// checkSealedID keeps a version from being pinned with a pack that was damaged on this disk.
+func (pt *patcher) checkSealedID(id content.ID) error {
+	if pt.sealedID.IsZero() || pt.sealedID == id {
+		return nil
+	}
+	return errors.New("the encrypted files in the data directory were changed before the members could copy them: pin it again")
 }
 
 // settleBackup returns nil if the version needs no patch.
 func (pt *patcher) settleBackup(ctx context.Context) (*backup.Patch, error) {
+	if len(pt.unstaged) > 0 {
+		return pt.listUnstaged(), nil
+	}
 	if pt.backup == nil {
 		return nil, nil
 	}

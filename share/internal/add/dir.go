@@ -104,6 +104,9 @@ func (ls *lister) hashDir(ctx context.Context, s *report.Share) error {
 	}
 
 	s.ID, err = ls.storeListing(ctx, list)
+	if err == nil {
+		err = ls.patcher.checkSealedID(s.ID)
+	}
 	if err == nil && attrs.Size() > 0 {
 		s.Attrs, err = ls.storeListing(ctx, attrs)
 	}

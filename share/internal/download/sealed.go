@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/lookup/reader"
 	"github.com/p2pshare/p2pshare/share/internal/lookup/resolve"
@@ -20,9 +21,13 @@ type sealedKind struct {
 	Kind
 	d       *Download
 	head    seal.Head
-	data    reader.Resolved      // the encrypted file; set by GetItem, or by SaveContent for a group's replica
-	plain   *seal.ReaderAt       // the decrypted bytes; nil when a single file is saved, because package saving then decrypts it
-	offsets map[content.ID]int64 // for a directory: offset of each file in plain
+	replica *report.Sealed // nil for an Item
+	holders []peer.AddrInfo
+	data    reader.Resolved // the encrypted file of an Item
+
+	plain    reader.Plain                       // nil when package saving decrypts a single file of format 1
+	files    map[content.ID]reader.VersionEntry // those of a directory that may be saved
+	selected io.Reader                          // attributes for the one file that is saved from a directory; nil: there is none
 }
 
 func (s *sealedKind) ChooseScope(ctx context.Context, _ resolve.Candidate) (report.Scope, error) {
@@ -35,100 +40,120 @@ func (s *sealedKind) SaveContent(ctx context.Context, c resolve.Candidate) (got 
 	d.options.NoServe = true
 	d.sizeExact = true
 	d.openPlain = s.openPlaintextFile
-	if replica := c.Sealed(); replica != nil {
-		s.data, err = d.Opener.DataOf(ctx, replica, c.Holders, reader.Options{StallMax: d.sources.Terms().Patience})
-		if err != nil {
+	s.replica = c.Sealed()
+	s.holders = c.Holders
+
+	if c.Kind == names.KindDir || s.head.HasPacks() {
+		if err := s.openPlain(ctx); err != nil {
 			return got, err
 		}
+		defer s.plain.Close()
 	}
+
 	if c.Kind == names.KindFile {
 		got, err = d.downloadFile(ctx, c)
 	} else {
-		got, err = s.downloadDir(ctx, c)
+		got, err = d.downloadDir(ctx, c)
 	}
 	got.Kept = err == nil && got.Path != ""
 	return got, err
 }
 
-func (s *sealedKind) downloadDir(ctx context.Context, c resolve.Candidate) (Got, error) {
-	data, err := s.openDecryptedData(ctx)
-	if err != nil {
-		return Got{}, err
-	}
-	defer data.Close()
-	s.offsets = map[content.ID]int64{}
-	for f, err := range s.head.Files(s.plain) {
-		if err != nil {
-			return Got{}, err
-		}
-		if f.Kind == names.KindFile {
-			s.offsets[f.ID] = f.Offset
-		}
-	}
-	return s.d.downloadDir(ctx, c)
+func (s *sealedKind) readerOptions() reader.Options {
+	return reader.Options{StallMax: s.d.sources.Terms().Patience}
 }
 
-// openDecryptedData sets s.plain, which can be read until the caller closes the result.
-func (s *sealedKind) openDecryptedData(ctx context.Context) (data *reader.Reader, err error) {
+// openPlain sets s.plain, which the caller must close.
+func (s *sealedKind) openPlain(ctx context.Context) (err error) {
 	s.d.readsThroughCache = true
-	s.plain, data, err = s.d.Opener.OpenData(ctx, s.head, s.data, reader.Options{StallMax: s.d.sources.Terms().Patience})
-	return data, err
+	if s.replica == nil {
+		s.plain, err = s.d.Opener.OpenData(ctx, s.head, s.data, s.readerOptions())
+	} else {
+		s.plain, err = s.d.Opener.OpenPlain(ctx, s.replica, s.holders, s.readerOptions())
+	}
+	return err
 }
 
 func (s *sealedKind) openPlaintextFile(id content.ID, size int64) io.ReaderAt {
-	return s.openPlaintextSection([2]int64{s.offsets[id], size})
-}
-
-// openPlaintextSection returns a part of the plain bytes, given by its offset and length.
-func (s *sealedKind) openPlaintextSection(part [2]int64) *io.SectionReader {
-	return io.NewSectionReader(s.plain, part[0], part[1])
+	e := s.files[id]
+	e.Size = size
+	return s.plain.OpenFile(e)
 }
 
 func (s *sealedKind) StreamFile(ctx context.Context, c resolve.Candidate) (int64, error) {
 	if s.plain == nil {
-		data, err := s.openDecryptedData(ctx)
-		if err != nil {
+		if err := s.openPlain(ctx); err != nil {
 			return c.Size, err
 		}
-		defer data.Close()
+		defer s.plain.Close()
 	}
-	return c.Size, seal.Copy(s.d.options.Output, s.openPlaintextSection([2]int64{s.offsets[c.ID], c.Size}), c.Size, c.ID)
+	return c.Size, seal.Copy(s.d.options.Output, io.NewSectionReader(s.openPlaintextFile(c.ID, c.Size), 0, c.Size), c.Size, c.ID)
 }
 
-// SaveFile lets package saving download and decrypt the file, unless it is part of a sealed directory.
-func (s *sealedKind) SaveFile(ctx context.Context, c resolve.Candidate, got *Got) error {
-	if s.head.Kind == names.KindFile {
-		s.d.sealedFile = &saving.SealedSource{ID: s.data.ID, Head: s.head}
-		if replica := c.Sealed(); replica != nil {
-			for _, p := range c.Holders {
-				s.d.sources.TryPeer(ctx, p)
-			}
-			s.d.sources.SearchLAN(ctx, replica.ID)
-			s.d.sources.SearchDHT(ctx, replica.ID)
-		}
+// SaveFile lets package saving download and decrypt a single file of format 1.
+func (s *sealedKind) SaveFile(ctx context.Context, c resolve.Candidate, got *Got) (err error) {
+	if s.plain != nil {
+		return s.Kind.SaveFile(ctx, c, got)
 	}
+
+	if s.replica != nil {
+		s.data, err = s.d.Opener.DataOf(ctx, s.replica, s.holders, s.readerOptions())
+		if err != nil {
+			return err
+		}
+		for _, p := range s.holders {
+			s.d.sources.TryPeer(ctx, p)
+		}
+		s.d.sources.SearchLAN(ctx, s.replica.ID)
+		s.d.sources.SearchDHT(ctx, s.replica.ID)
+	}
+	s.d.sealedFile = &saving.SealedSource{ID: s.data.ID, Head: s.head}
 	return s.Kind.SaveFile(ctx, c, got)
 }
 
+// FetchListing reads the whole listing unless one file is selected.
 func (s *sealedKind) FetchListing(ctx context.Context, _ content.ID, f *listing.File) (*names.Entry, error) {
-	file, err := s.d.findSelectedFile(ctx, func(_ context.Context, p names.Path) (names.Entry, bool, error) {
-		return listing.Find(s.openPlaintextSection(s.head.Index), s.head.Index[1], p)
-	})
-	if file == nil && err == nil {
-		err = f.CopyFrom(s.openPlaintextSection(s.head.Index))
+	s.files = map[content.ID]reader.VersionEntry{}
+	if p := s.d.options.Path; p != "" {
+		e, attrs, found, err := s.plain.FindFile(p)
+		if err != nil {
+			return nil, err
+		}
+		if found {
+			s.files[e.ID] = e
+			s.selected = attrs
+			return &e.Entry, nil
+		}
 	}
-	return file, err
+
+	for e, err := range s.plain.Entries() {
+		if err != nil {
+			return nil, err
+		}
+		s.files[e.ID] = e
+	}
+
+	list := s.plain.Listing()
+	_, err := s.d.findSelectedFile(ctx, func(_ context.Context, p names.Path) (names.Entry, bool, error) {
+		return listing.Find(list, list.Size(), p)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return nil, f.CopyFrom(s.plain.Listing())
 }
 
 func (s *sealedKind) FetchAttrs(context.Context, resolve.Candidate, *listing.File) (*listing.File, error) {
-	if s.head.Attrs[1] == 0 {
-		return nil, nil
+	attrs := s.selected
+	if attrs == nil {
+		attrs = s.plain.Attrs()
 	}
+
 	f, err := s.d.Listings.Create()
 	if err != nil {
 		return nil, err
 	}
-	if err := f.CopyFrom(s.openPlaintextSection(s.head.Attrs)); err != nil {
+	if err := f.CopyFrom(attrs); err != nil || f.Size() == 0 {
 		f.Discard()
 		return nil, err
 	}

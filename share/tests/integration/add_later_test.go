@@ -2,7 +2,6 @@ package integration
 
 import (
 	"errors"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -180,8 +179,12 @@ func TestSealedFolderLeavesOutWhatAReaderMustNotGet(t *testing.T) {
 	forBob := share.AddOptions{Scope: share.Scope{To: bob.ID()}, Area: ann.Lib.AreaHere()}
 	check := func(want int64, readers ...peer.ID) {
 		t.Helper()
-		if _, problems, count, err := ann.Lib.SealForPin(t.Context(), dir, false, readers, nil, io.Discard, nil); err != nil || count != want {
-			t.Errorf("for the readers %v, it leaves out %v, %v; want %d entries", readers, problems, err, want)
+		result, err := ann.Lib.BeginSealing(t.TempDir(), content.ID{}).Look(t.Context(), share.SealingRequest{Path: dir, Readers: readers})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if result.Problems.Count != want {
+			t.Errorf("for the readers %v, it leaves out %v; want %d entries", readers, result.Problems.First, want)
 		}
 	}
 	ann.Add(t, dir, forBob)
@@ -195,43 +198,4 @@ func TestSealedFolderLeavesOutWhatAReaderMustNotGet(t *testing.T) {
 	}
 	ann.Add(t, ann.Write(t, "docs/pay", []byte("pay")), forBob)
 	check(1, eve.ID())
-}
-
-// The progress is reported after the sizes of the files are fixed, so that is when this test changes one.
-func TestSealedFolderLeavesOutOnlyAFileThatKeepsChanging(t *testing.T) {
-	t.Parallel()
-	ann := startAlone(t)
-	dir := filepath.Dir(ann.Write(t, "docs/film", make([]byte, 1<<20))) // it is written before the log fails
-	for _, x := range []struct {
-		edits   int
-		leftOut int64
-	}{{1, 0}, {100, 1}} {
-		text := []byte("log")
-		edits := x.edits
-		ann.Write(t, "docs/log", text)
-		edit := func(p share.Progress) {
-			if p.Done == 0 && edits > 0 {
-				text = append(text, '.')
-				edits--
-				ann.Write(t, "docs/log", text)
-			}
-		}
-		data, err := os.Create(filepath.Join(t.TempDir(), "data"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer data.Close()
-		head, problems, count, err := ann.Lib.SealForPin(t.Context(), dir, false, nil, nil, data, edit)
-		if err != nil || count != x.leftOut || edits == x.edits {
-			t.Fatalf("with %d edits, it leaves out %v, %v; want %d entries", x.edits-edits, problems, err, x.leftOut)
-		}
-		size, _ := data.Seek(0, io.SeekEnd)
-		plain, err := head.Open(data, size)
-		if err == nil {
-			_, err = io.Copy(io.Discard, io.NewSectionReader(plain, 0, plain.Size()))
-		}
-		if err != nil {
-			t.Errorf("the data of the last attempt can't be opened: %v", err)
-		}
-	}
 }

@@ -94,9 +94,6 @@ func noteReplacement(con *console.Console, d *groups.Pinned) {
 	if !d.Expires.IsZero() {
 		con.PrintWarning("when %s expires, its earlier versions go as well, also the first; to keep them, pin it again without --expire", share.Escape(nameForUser(d)))
 	}
-	if d.KeepsVersions && d.Sealed != nil {
-		con.PrintNote("encrypted versions share no files, so each one takes its full size, now %s, on each member with a copy", human.Size(d.Sealed.Size))
-	}
 	for _, member := range d.Outdated {
 		con.PrintNote("%s runs an older p2pshare, which may delete the previous version at once; update it to keep versions", readMemberNames(con).nameMember(member))
 	}

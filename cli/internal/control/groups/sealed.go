@@ -89,10 +89,44 @@ func (s *Server) sealAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 	if err != nil {
 		return nil, err
 	}
+
+	p := &sealedPinning{Server: s, client: c.Client(g.ID), group: g, owner: owner, req: req, out: out}
+	for range sealingsMax {
+		done, err := p.pinVersion(ctx)
+		if !errors.Is(err, coord.ErrLacksPacks) {
+			return done, err
+		}
+		out.Send(&api.Note{Message: "files have changed before the members could copy them, or the members have lost a part: encrypting that again"})
+	}
+	return nil, fault.Errorf(fault.Failed, "%s keeps changing, so the members can't copy it", share.Escape(req.Path)).WithHint("close the program that writes it, and pin it again with --replace")
+}
+
+// sealingsMax limits the versions of one request. The second one usually keeps the changed files on the disk for the members.
+const sealingsMax = 5
+
+// sealedPinning is one request for a sealed pin.
+type sealedPinning struct {
+	*Server
+	client *coord.Client
+	group  coord.Known
+	owner  peer.ID // see settleOwner
+	req    PinRequest
+	out    *api.Stream
+
+	incomplete *Pinned // the last version of this request, which the members could not complete; nil: there is none
+}
+
+// pinVersion returns coord.ErrLacksPacks if another version is needed.
+func (p *sealedPinning) pinVersion(ctx context.Context) (api.Event, error) {
+	s, cl, g, req, out := p.Server, p.client, p.group, p.req, p.out
 	name := cmp.Or(string(req.named.Name), filepath.Base(req.Path))
 
-	staged, err := s.cfg.Sealed.Stage(ctx, sealed.StageOptions{Group: g.Name, Path: req.Path, Name: req.named.Name, Readers: req.Sealed.Readers, Replace: req.Replace, Hidden: req.Hidden, Progress: out.Progress,
-		Repetition: s.findRepetition(g, req, req.Path)})
+	o := sealed.StageOptions{Group: g.Name, Path: req.Path, Name: req.named.Name, Readers: req.Sealed.Readers, Replace: req.Replace, Hidden: req.Hidden, Progress: out.Progress,
+		Repetition: s.findRepetition(g, req, req.Path)}
+	if p.incomplete != nil {
+		o.Renews = p.incomplete.ID
+	}
+	staged, err := s.cfg.Sealed.Stage(ctx, o)
 	if err != nil {
 		return nil, explainSealingError(err, name)
 	}
@@ -101,7 +135,6 @@ func (s *Server) sealAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 		return nil, cmp.Or(s.cfg.Sealed.Unstage(ctx, staged.Dir), coord.ErrUnchanged)
 	}
 
-	cl := c.Client(g.ID)
 	if req.Replicas == 0 && req.named.Reason == report.NameIsKept && staged.Pinned.ID.IsZero() {
 		req.Replicas = s.findReadableReplicas(ctx, cl, req.named.Name)
 	}
@@ -112,12 +145,16 @@ func (s *Server) sealAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 		return nil, explainSealedConflict(err, name)
 	}
 	defer job.Close(ctx)
-	begun, err := s.completeSealedPin(ctx, cl, staged, owner, encodePinned(g, job.Pinned, nil))
+	if p.incomplete != nil { // the user has never had that version
+		job.Replaced = p.incomplete.Replaced
+	}
+	begun, err := s.completeSealedPin(ctx, cl, staged, p.owner, encodePinned(g, job.Pinned, nil))
 	if err != nil {
 		return nil, err
 	}
 	order.Sealed.CannotRestore = begun.Sealed.Ungranted != ""
 	out.Send(begun)
+	p.incomplete = &begun.Pinned
 	naming, err := s.recordForRepeats(g, req, &begun.Pinned, out)
 	if err != nil || req.isRepeated {
 		return nil, err
@@ -266,7 +303,8 @@ func (r PinRequest) makeSealedOrder(staged sealed.Staged, out *api.Stream) coord
 	order := r.makeOrder(target, out)
 	order.Hidden = false
 	order.Wait = true
-	order.Sealed = &coord.SealedOrder{Path: r.Path, Head: staged.Head, Seen: coord.Expect(old.LogIndex), LeftOut: staged.LeftOut, Progress: out.Progress}
+	order.Sealed = &coord.SealedOrder{Path: r.Path, Head: staged.Head, Seen: coord.Expect(old.LogIndex), LeftOut: staged.LeftOut,
+		Entries: staged.Entries, Omitted: staged.Omitted, Look: staged.Look, LacksPacks: staged.LacksPacks}
 	return order
 }
 
@@ -296,7 +334,8 @@ func (s *Server) RemoveStaged(ctx context.Context) (freed int64, err error) {
 	if s.cfg.Sealed == nil {
 		return 0, nil
 	}
-	return s.cfg.Sealed.Collect(ctx, func(dir string) bool { return s.mayDeleteSealedDir(ctx, dir) })
+	freed, err = s.cfg.Sealed.Collect(ctx, func(dir string) bool { return s.mayDeleteSealedDir(ctx, dir) })
+	return freed, errors.Join(err, s.cfg.Sealed.ForgetUnpinned(ctx))
 }
 
 // mayDeleteSealedDir reports whether the group no longer needs a sealed directory as a source: either this peer is not

@@ -74,6 +74,7 @@ func (s *Server) removePin(r *http.Request, req PinRequest) (api.Event, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.cfg.Sealed.ForgetUnpinned(ctx) // after an error, gc tries again
 	s.revealKeptNames(ctx, g, u.Kept)
 	done := &Unpinned{Group: g.Name, What: req.What, Index: u.Index, ID: u.ID, Silent: u.Silent, Kept: u.Kept,
 		IsEarlier: u.IsEarlier, EarlierStay: u.EarlierStay, Later: u.Later,

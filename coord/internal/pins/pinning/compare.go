@@ -23,6 +23,8 @@ type version struct {
 
 	sources   []report.Peer // devices that have it now
 	hasCopies bool          // also true if they are offline
+
+	entries []share.Entry // its listing, if that need not be read
 }
 
 // readBoundVersion describes the content of a binding.
@@ -39,14 +41,14 @@ func readBoundVersion(ctx context.Context, cl Client, name share.Name, b report.
 func describePinned(name, boundName share.Name, p report.Pin) version {
 	o := PinOptions{Name: name, ID: p.ID, Kind: p.Kind, Size: p.Size, Replicas: p.Replicas, Expires: p.Expiry(),
 		Source: p.Source, Original: p.Source.OriginalOf(boundName)}
-	return version{o, p.Copies, HasAnyCopy(p)}
+	return version{PinOptions: o, sources: p.Copies, hasCopies: HasAnyCopy(p)}
 }
 
 // describeEarlier describes a version that is not pinned. It gets the number of replicas and the expiry of current.
 func describeEarlier(v report.Version, current version) version {
 	o := PinOptions{Name: current.Name, ID: v.ID, Kind: v.Kind, Size: v.Size, Replicas: current.Replicas, Expires: current.Expires,
 		Original: v.ParseOriginal()}
-	return version{o, v.Copies, len(v.Copies) > 0}
+	return version{PinOptions: o, sources: v.Copies, hasCopies: len(v.Copies) > 0}
 }
 
 // openVersion returns the files of a version as the user sees them, so it opens a sealed one.
@@ -70,6 +72,16 @@ func (pn *Pinner) openVersion(ctx context.Context, v version) (share.Indexed, er
 
 // readEntries yields the entries of a version. A single file has the empty path.
 func (pn *Pinner) readEntries(ctx context.Context, v version) iter.Seq2[share.Entry, error] {
+	if v.entries != nil {
+		return func(yield func(share.Entry, error) bool) {
+			for _, e := range v.entries {
+				if !yield(e, nil) {
+					return
+				}
+			}
+		}
+	}
+
 	e, err := pn.openVersion(ctx, v)
 	if err == nil && e.Kind == share.KindDir {
 		return pn.cfg.Library.ReadMeant(ctx, share.MeantOf(e), share.OpenOptions{StallMax: listingWait})

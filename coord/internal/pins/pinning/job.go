@@ -104,7 +104,7 @@ func (pn *Pinner) BeginPin(ctx context.Context, g report.Known, order Order) (_ 
 	if order.Sealed != nil {
 		job.Path = order.Sealed.Path // the path of the encrypted files does not help the user
 		job.Shared = ""
-		pn.findOmitted(ctx, job)
+		job.recordOmitted(order.Sealed.Omitted, nil)
 	}
 	return job, nil
 }
@@ -188,6 +188,9 @@ func (pn *Pinner) recordAndPin(ctx context.Context, g report.Known, job *Job) er
 		order:  order,
 		here:   here,
 		new:    version{PinOptions: o},
+	}
+	if order.Sealed != nil { // the members may have some of its table, and this device the rest
+		r.new.entries = order.Sealed.Entries
 	}
 	defer r.polls.Wait()
 	previous, err := pn.bindName(ctx, job, r)

@@ -2,6 +2,7 @@ package pinning
 
 import (
 	"cmp"
+	"context"
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/report"
@@ -69,10 +70,13 @@ type Target struct {
 type SealedOrder struct {
 	Path          string
 	Head          seal.Head
+	Entries       []share.Entry
+	Omitted       []string
 	Seen          report.Expect
 	LeftOut       int64
 	CannotRestore bool
-	Progress      func(share.Progress)
+	Look          func(context.Context) (share.SealingResult, error)
+	LacksPacks    func(context.Context) bool
 }
 
 // PinOptions describe one write of a pin to the group's list.

@@ -3,7 +3,6 @@ package pinning
 import (
 	"context"
 	"errors"
-	"io"
 	"io/fs"
 	"os"
 	"slices"
@@ -110,16 +109,19 @@ func (pn *Pinner) compareWithSeal(ctx context.Context, job *Job) {
 		return
 	}
 
-	var found share.Backup
-	now, _, _, err := pn.cfg.Library.SealForPin(ctx, job.Path, h.Original.Hidden, h.Readers, &found, io.Discard, job.order.Sealed.Progress)
-	job.checks.hasOpenDatabase = found.HasOpenDatabase
+	now, err := job.order.Sealed.Look(ctx)
+	if err == nil {
+		job.checks.hasOpenDatabase = now.HasOpenDatabase
+		job.recordOmitted(now.Omitted, nil)
+	}
+
 	hasLostEntry := errors.Is(err, fs.ErrNotExist) && !isMissing(job.Path)
 	switch {
 	case hasLostEntry || errors.Is(err, share.ErrModified):
 		job.Edited = job.Path
 	case err != nil:
 		job.checks.isUncompared = true
-	case now.ID != h.ID:
+	case now.Head.ID != h.ID:
 		job.Edited = job.Path
 	}
 }
@@ -129,12 +131,9 @@ func isMissing(path string) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-// findOmitted records the entries of the user's directory that the replicas lack.
+// findOmitted records the entries of the user's directory that the replicas lack. A sealing finds those itself.
 func (pn *Pinner) findOmitted(ctx context.Context, job *Job) {
-	switch sealed := job.order.Sealed; {
-	case sealed != nil && sealed.Head.Kind == share.KindDir:
-		job.recordOmitted(pn.cfg.Library.OmittedFromSeal(ctx, job.Path, sealed.Head.Original.Hidden))
-	case sealed == nil && job.Kind == share.KindDir && job.Path != "":
+	if job.order.Sealed == nil && job.Kind == share.KindDir && job.Path != "" {
 		job.recordOmitted(pn.records.ListOmitted(ctx, pn.findPinnedVersion(job)))
 	}
 }
@@ -143,7 +142,7 @@ func (pn *Pinner) findOmitted(ctx context.Context, job *Job) {
 // keeps there matter only for the advice to delete the directory.
 func (job *Job) recordOmitted(omitted []string, err error) {
 	job.checks.lacksOldVersions = !job.order.Replace && slices.ContainsFunc(omitted, sharereport.IsProgramEntry)
-	job.Omitted = slices.DeleteFunc(omitted, sharereport.IsProgramEntry)
+	job.Omitted = slices.DeleteFunc(slices.Clone(omitted), sharereport.IsProgramEntry)
 	if err != nil {
 		job.checks.isUncompared = true
 	}

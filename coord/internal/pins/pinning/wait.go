@@ -3,6 +3,7 @@ package pinning
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -64,6 +65,9 @@ func (pn *Pinner) awaitProvenReplicas(ctx context.Context, job *Job) error {
 		}
 
 		hasEnded, err := job.takeStep(ctx, &wait, round)
+		if err != nil && job.lacksPacks(ctx) {
+			return ErrLacksPacks
+		}
 		if hasEnded {
 			return err
 		}
@@ -71,12 +75,22 @@ func (pn *Pinner) awaitProvenReplicas(ctx context.Context, job *Job) error {
 
 		isCheckDue := !round.At.Before(nextCheck)
 		if isCheckDue && pn.judgeDuty(p, holdings) == CheckFiles {
+			if job.lacksPacks(ctx) {
+				return ErrLacksPacks
+			}
 			if err := pn.renewAwaitedPin(ctx, job, p); err != nil {
 				return err
 			}
 			nextCheck = time.Now().Add(max(filesCheckAgain, 2*time.Since(round.At)))
 		}
 	}
+}
+
+// ErrLacksPacks ends the wait for a sealed version that can't be completed.
+var ErrLacksPacks = errors.New("a part of the encrypted version is on no device that is online")
+
+func (job *Job) lacksPacks(ctx context.Context) bool {
+	return job.order.Sealed != nil && job.order.Sealed.LacksPacks(ctx)
 }
 
 // renewAwaitedPin lets the wait go on with the new state of the files, if they have changed.

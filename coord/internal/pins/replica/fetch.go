@@ -15,6 +15,7 @@ import (
 	"github.com/p2pshare/p2pshare/coord/report"
 	"github.com/p2pshare/p2pshare/share"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/seal"
 )
 
 // Fetcher downloads the replicas of pins. It owns their queue, the running downloads and the retries. Only LacksAttrs may be
@@ -332,10 +333,19 @@ func listDownloadSources(self pinset.Peer, state *pinset.State, plan *pinset.Pla
 			add(p, nil)
 		}
 	}
-	if pin.Source.HasGaps() { // a file that is carried over may be only in another member's earlier version
+	if pin.Source.HasGaps() || isSealed(state, pin.ID) { // a pack, or a file that is carried over, may be only in another member's earlier version
 		for _, m := range state.Members() {
 			add(m.Peer, nil)
 		}
 	}
 	return list
+}
+
+func isSealed(state *pinset.State, id content.ID) bool {
+	for name := range state.NamesOf(id) {
+		if seal.IsPinName(name) {
+			return true
+		}
+	}
+	return false
 }

@@ -4,6 +4,6 @@
 //
 // Data that is not on this machine is downloaded when it is read. All readers of a content share one session
 // (session.go), which keeps the sources and reads ahead. Downloaded chunk groups are stored in a cache on the
-// disk (cache.go, cached.go), and also served to other peers from there. Sealed contents (sealed.go) are
+// disk (cache.go, cached.go), and also served to other peers from there. Sealed contents (sealed.go, packs.go) are
 // decrypted in memory. The package does not save files for the user: package saving does.
 package reader

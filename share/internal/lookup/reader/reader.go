@@ -44,7 +44,7 @@ type Reader struct {
 	pool readerPool // internal readers for ReadAt
 
 	plain  *io.SectionReader // the decrypted bytes of a sealed content; nil: it is not sealed
-	sealed *Reader           // the sealed data from which plain reads
+	sealed Plain             // from which plain reads
 }
 
 // Name returns the name of the content, or "". Size returns its verified size in bytes.

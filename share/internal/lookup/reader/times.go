@@ -88,15 +88,11 @@ func (op *Opener) openListOfTimes(ctx context.Context, m Resolved) (*io.SectionR
 	case m.Kind != names.KindDir, m.sealed == nil && m.dates.List.IsZero():
 		return nil, nil, report.ErrNotFound
 	case m.sealed != nil:
-		found, err := op.DataOf(ctx, m.sealed, m.peers, o)
+		plain, err := op.OpenPlain(ctx, m.sealed, m.peers, o)
 		if err != nil {
 			return nil, nil, err
 		}
-		plain, data, err := op.OpenData(ctx, m.sealed.Head, found, o)
-		if err != nil {
-			return nil, nil, err
-		}
-		return io.NewSectionReader(plain, m.sealed.Head.Attrs[0], m.sealed.Head.Attrs[1]), data, nil
+		return plain.Attrs(), plain, nil
 	}
 	r, err := op.openContent(ctx, m.Within(names.Entry{ID: m.dates.List, Kind: names.KindFile, Size: -1}), o)
 	if err != nil {

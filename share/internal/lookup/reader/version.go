@@ -10,7 +10,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
-	"github.com/p2pshare/p2pshare/share/seal"
 )
 
 // versionStall is how long a read of a Version waits for a member that has just said that it has it.
@@ -22,13 +21,8 @@ type Version struct {
 	ctx    context.Context
 	m      Resolved
 	pinned report.Indexed
-
-	plain *seal.ReaderAt // nil unless it is sealed
-	data  *Reader        // from which plain reads
+	plain  Plain // nil unless it is sealed
 }
-
-// VersionEntry is an entry of a Version.
-type VersionEntry = seal.File
 
 // OpenVersion returns a Version that can be used until ctx ends.
 func (op *Opener) OpenVersion(ctx context.Context, e report.Indexed) (*Version, error) {
@@ -37,25 +31,24 @@ func (op *Opener) OpenVersion(ctx context.Context, e report.Indexed) (*Version, 
 		return v, nil
 	}
 
-	o := Options{StallMax: versionStall}
-	found, err := op.DataOf(ctx, e.Sealed, e.Holders, o)
+	plain, err := op.OpenPlain(ctx, e.Sealed, e.Holders, Options{StallMax: versionStall})
 	if err != nil {
 		return nil, err
 	}
-	v.plain, v.data, err = op.OpenData(ctx, e.Sealed.Head, found, o)
-	return v, err
+	v.plain = plain
+	return v, nil
 }
 
 func (v *Version) Close() {
-	if v.data != nil {
-		v.data.Close()
+	if v.plain != nil {
+		v.plain.Close()
 	}
 }
 
 // Entries yields the listing of a directory.
 func (v *Version) Entries() iter.Seq2[VersionEntry, error] {
 	if v.plain != nil {
-		return v.pinned.Sealed.Head.Files(v.plain)
+		return v.plain.Entries()
 	}
 	return func(yield func(VersionEntry, error) bool) {
 		for e, err := range v.opener.ReadResolved(v.ctx, v.m, Options{StallMax: versionStall}) {
@@ -69,8 +62,7 @@ func (v *Version) Entries() iter.Seq2[VersionEntry, error] {
 // Attrs yields the attributes of a directory.
 func (v *Version) Attrs() iter.Seq2[disk.Attrs, error] {
 	if v.plain != nil {
-		at := v.pinned.Sealed.Head.Attrs
-		return disk.ReadAttrs(io.NewSectionReader(v.plain, at[0], at[1]))
+		return disk.ReadAttrs(v.plain.Attrs())
 	}
 
 	return func(yield func(disk.Attrs, error) bool) {
@@ -91,7 +83,7 @@ func (v *Version) Attrs() iter.Seq2[disk.Attrs, error] {
 // OpenFile opens a result of Entries, or the version itself if that is a file.
 func (v *Version) OpenFile(e VersionEntry) (io.ReadCloser, error) {
 	if v.plain != nil {
-		return io.NopCloser(io.NewSectionReader(v.plain, e.Offset, e.Size)), nil
+		return io.NopCloser(v.plain.OpenFile(e)), nil
 	}
 	m := v.m
 	if m.Kind == names.KindDir {

@@ -46,6 +46,7 @@ type Config struct {
 	Publisher *publish.Publisher
 	Watcher   *watch.Watcher
 	Replica   func(content.ID) (*replicas.File, error) // opens a replica; returns report.ErrNotShared if there is none
+	Made      func(content.ID) Content                 // opens a pack of a sealed pin that is made as it is read; returns nil if there is none
 	Log       *slog.Logger
 }
 
@@ -63,6 +64,9 @@ type Files struct {
 // New returns Files. While Run is running, large files that other peers request are checked in the
 // background.
 func New(c Config) *Files {
+	if c.Made == nil {
+		c.Made = func(content.ID) Content { return nil }
+	}
 	return &Files{Config: c, Thumbnails: thumbnail.NewMaker(), rechecks: newRecheckQueue(), notices: newNotices()}
 }
 
@@ -97,7 +101,7 @@ func (fl *Files) OpenForPeer(ctx context.Context, id content.ID, found catalog.H
 
 // openFirstAllowedCopy opens the first unchanged file in found whose share allow accepts, or else a replica. If it finds
 // that the file of a single-file share was modified or deleted, it also stops announcing that share.
-func (fl *Files) openFirstAllowedCopy(ctx context.Context, id content.ID, found catalog.Holders, allow func(catalog.Record) bool, patient bool) (file, error) {
+func (fl *Files) openFirstAllowedCopy(ctx context.Context, id content.ID, found catalog.Holders, allow func(catalog.Record) bool, patient bool) (Content, error) {
 	reason := report.ErrNotShared
 	if fl.Book.Blocked("", id) {
 		return nil, report.Errorf("%s: %w", id, reason)
@@ -119,6 +123,9 @@ func (fl *Files) openFirstAllowedCopy(ctx context.Context, id content.ID, found 
 	}
 	f, err := fl.Replica(id)
 	if errors.Is(err, report.ErrNotShared) {
+		if made := fl.Made(id); made != nil {
+			return made, nil
+		}
 		err = report.Errorf("%s: %w", id, reason)
 	}
 	if err != nil {

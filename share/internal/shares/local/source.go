@@ -110,7 +110,12 @@ func (s source) Open(ctx context.Context, id content.ID) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return h.(file).osFile(), nil
+	f, isFile := h.(file)
+	if !isFile { // a download reads it through Source
+		h.Close()
+		return nil, report.ErrNotShared
+	}
+	return f.osFile(), nil
 }
 
 func (s source) Small(ctx context.Context, files []*fetch.SmallFile) (saving.Copier, error) {

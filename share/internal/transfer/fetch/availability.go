@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
@@ -137,6 +139,35 @@ func (p *participant) recordAvailableGroups(h havesAnswer) {
 		}
 		f.progress.Ring()
 	}
+}
+
+// lackingStreams is how many questions FindLacking has open at a time.
+const lackingStreams = 8
+
+// FindLacking asks a peer about files, and returns those that it does not have, or knows to be damaged. A file for which there
+// is no answer is not among them.
+func (e *Engine) FindLacking(ctx context.Context, p peer.ID, files []names.Entry) []names.Entry {
+	lacking := make([][]names.Entry, lackingStreams)
+	var asking sync.WaitGroup
+	for n := range lacking {
+		asking.Go(func() {
+			ask := &havesStream{engine: e, peer: p}
+			defer ask.close()
+
+			for i := n; i < len(files); i += lackingStreams {
+				h, err := ask.askAvailableGroups(ctx, files[i].ID, files[i].Size)
+				if err != nil && !errors.Is(err, ErrNotHeld) {
+					return
+				}
+				if !h.all {
+					lacking[n] = append(lacking[n], files[i])
+				}
+			}
+		})
+	}
+
+	asking.Wait()
+	return slices.Concat(lacking...)
 }
 
 // havesAnswer lists the parts of some content that a peer has.

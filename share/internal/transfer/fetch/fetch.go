@@ -56,6 +56,9 @@ type Fetch struct {
 	Size    int64 // size from a directory's listing, or -1; verified after Run or Open
 	Hint    int64 // unverified size, for example from a manifest; 0: unknown
 	Sink    Sink
+	// TrustsSize saves the download of the last chunk group, which proves Size. It is for callers that need only some groups, each of
+	// which is still verified.
+	TrustsSize bool
 	// Window is how many chunk groups after the first missing one may be written; 0: any number.
 	Window int64
 	// If OnDemand is true, only the chunk groups that Focus selects are downloaded, until the context ends.
@@ -156,7 +159,7 @@ func (f *Fetch) downloadFromSources(ctx context.Context) error {
 
 	// Write the chunk group that proved the size, so that it is not requested again.
 	last := f.Have.Len() - 1
-	if !f.Have.Has(last) && (f.Window == 0 || last == 0) {
+	if proved.sender != nil && !f.Have.Has(last) && (f.Window == 0 || last == 0) {
 		if err := f.writeGroupIfNew(proved.sender, 0, last, proved.last); err != nil {
 			return err
 		}

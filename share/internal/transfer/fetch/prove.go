@@ -20,7 +20,7 @@ type proof struct {
 	size     int64
 	outboard *content.Outboard // nil for one group
 	last     []byte
-	sender   Source // of the last chunk group
+	sender   Source // of the last chunk group; nil: it was not requested
 }
 
 const (
@@ -229,6 +229,9 @@ func (f *Fetch) proveSize(ctx context.Context, s Source, size int64) (*proof, er
 		if err != nil {
 			return nil, err
 		}
+	}
+	if f.TrustsSize && o != nil {
+		return &proof{size: size, outboard: o}, nil
 	}
 	if p, ok := f.Sink.(Prover); ok && o != nil {
 		last, err = p.Proof(ctx, s, size, o)

@@ -1,0 +1,292 @@
+package reader
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	lru "github.com/hashicorp/golang-lru/v2"
+	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/store/listing"
+	"github.com/p2pshare/p2pshare/share/internal/system/packs"
+	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
+	"github.com/p2pshare/p2pshare/share/names"
+	"github.com/p2pshare/p2pshare/share/report"
+	"github.com/p2pshare/p2pshare/share/seal"
+)
+
+const (
+	// recentGroups is how many chunk groups stay in memory. Neighboring files lie anywhere in a few packs.
+	recentGroups = 5 * packs.PackSize / content.GroupSize
+	// wholePackAt is the download that takes all the rest of a pack. Reading one file needs fewer.
+	wholePackAt = 5
+	// packDownloadsMax keeps the packs that are on their way within the smallest cache.
+	packDownloadsMax = CacheMaxMin / packs.PackSize / 2
+)
+
+// packFiles reads the packs of one sealed directory, from this machine or through the cache. A version has many packs, and is read
+// out of order. So it has one set of sources for all of them, in place of a session for each.
+type packFiles struct {
+	opener  *Opener
+	life    node.Lifetime
+	ctx     context.Context // of all reads, because io.ReaderAt passes none
+	stop    context.CancelFunc
+	dir     Resolved
+	stall   time.Duration
+	listing *Reader
+	recent  *lru.Cache[groupOfPack, []byte]
+	slots   chan struct{} // one token for each running download
+
+	mu      sync.Mutex
+	byName  map[packs.Name]*packFile // guarded by mu
+	sources *fetch.SourceSet         // guarded by mu; nil until the first download
+}
+
+type groupOfPack struct {
+	pack  packs.Name
+	index int64
+}
+
+type packFile struct {
+	mu        sync.Mutex  // guards the other fields, and is held while the pack is read or downloaded
+	entry     names.Entry // zero until it was looked up
+	isRemote  bool        // this machine does not have it intact
+	downloads int
+}
+
+func (op *Opener) openPackFiles(ctx context.Context, dir Resolved, o Options) (*packFiles, error) {
+	list, err := op.openListing(ctx, dir, o)
+	if err != nil {
+		return nil, err
+	}
+
+	p := &packFiles{opener: op, dir: dir, stall: o.stallMax(), listing: list, byName: map[packs.Name]*packFile{}}
+	p.recent, _ = lru.New[groupOfPack, []byte](recentGroups) // the size is valid
+	p.slots = make(chan struct{}, packDownloadsMax)
+	p.ctx, p.stop = op.Life.Within(ctx)
+	return p, nil
+}
+
+// close interrupts the reads, and waits for them.
+func (p *packFiles) close() error {
+	p.stop()
+	return p.life.Close(func() error {
+		if p.sources != nil {
+			p.sources.Close()
+		}
+		return p.listing.Close()
+	})
+}
+
+// read is a packs.ReadFunc.
+func (p *packFiles) read(name packs.Name, offset int64, b []byte) error {
+	last := (offset + int64(len(b)) - 1) / content.GroupSize
+	for len(b) > 0 {
+		index := offset / content.GroupSize
+		group, isRecent := p.recent.Get(groupOfPack{name, index})
+		if !isRecent {
+			var err error
+			group, err = p.loadGroup(name, content.Span{First: index, Count: last + 1 - index})
+			if err != nil {
+				return err
+			}
+		}
+
+		rest := group[min(int(offset%content.GroupSize), len(group)):]
+		if len(rest) == 0 {
+			return errShortPack(name)
+		}
+		n := copy(b, rest)
+		b = b[n:]
+		offset += int64(n)
+	}
+	return nil
+}
+
+func errShortPack(name packs.Name) error {
+	return fmt.Errorf("%w: pack %s is missing or too short", seal.ErrDamaged, name.Path())
+}
+
+// loadGroup returns the first chunk group of a span. The others will be needed next.
+func (p *packFiles) loadGroup(name packs.Name, span content.Span) (_ []byte, err error) {
+	ctx, end, err := p.life.Use(p.ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer end(&err)
+
+	f := p.findOrAddPack(name)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	key := groupOfPack{name, span.First}
+	if group, isRecent := p.recent.Get(key); isRecent { // another goroutine has just loaded it
+		return group, nil
+	}
+
+	if f.entry.ID.IsZero() {
+		size := p.listing.Size()
+		e, _, err := listing.Find(io.NewSectionReader(p.listing, 0, size), size, name.Path())
+		if err != nil {
+			return nil, err
+		}
+		f.entry = e
+	}
+	if f.entry.Path != name.Path() || f.entry.Size > packs.PackSize || !span.In(f.entry.Size) {
+		return nil, errShortPack(name)
+	}
+
+	buf := new([content.GroupSize]byte)
+	f.isRemote = f.isRemote || !p.readLocalGroup(ctx, f.entry, span.First, buf)
+	if f.isRemote {
+		if err := p.readRemoteGroup(ctx, f, span, buf); err != nil {
+			return nil, err
+		}
+	}
+
+	group := buf[:content.GroupLen(f.entry.Size, span.First)]
+	p.recent.Add(key, group)
+	return group, nil
+}
+
+func (p *packFiles) findOrAddPack(name packs.Name) *packFile {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.byName[name] == nil {
+		p.byName[name] = &packFile{}
+	}
+	return p.byName[name]
+}
+
+func (p *packFiles) readLocalGroup(ctx context.Context, pack names.Entry, index int64, buf *[content.GroupSize]byte) (isRead bool) {
+	h, err := p.opener.Local(ctx, pack.ID)
+	if err != nil {
+		return false
+	}
+	defer h.Close()
+	return h.Size() == pack.Size && h.ReadGroup(index, buf) == nil
+}
+
+func (p *packFiles) readRemoteGroup(ctx context.Context, f *packFile, span content.Span, buf *[content.GroupSize]byte) error {
+	e, err := p.opener.cache.acquireEntry(f.entry.ID)
+	if err != nil {
+		return err
+	}
+	defer p.opener.cache.releaseEntry(e)
+	e.loadMetadata()
+	if e.hasOtherSize(f.entry.Size) {
+		return report.ErrSizeInListing
+	}
+
+	for e.readGroup(span.First, buf) == nil { // a small cache may have dropped it again
+		wanted := span
+		f.downloads++
+		if f.downloads == wholePackAt {
+			wanted = content.Span{Count: content.GroupCount(f.entry.Size)}
+		}
+		if err := p.download(ctx, e, f.entry.Size, wanted); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e *cacheEntry) hasOtherSize(size int64) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.live != nil && e.live.Size() != size
+}
+
+// download puts a span of a pack into the cache.
+func (p *packFiles) download(ctx context.Context, e *cacheEntry, size int64, span content.Span) error {
+	select {
+	case p.slots <- struct{}{}:
+		defer func() { <-p.slots }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+
+	ctx, end := context.WithCancelCause(ctx)
+	defer end(nil)
+	stalled := time.AfterFunc(p.stall, func() {
+		end(report.Errorf("%s: no data received for %s: %w", e.id, p.stall, ErrStalled))
+	})
+	defer stalled.Stop()
+
+	sink := &spanSink{cacheEntry: e, span: span, onGroup: func() { stalled.Reset(p.stall) }, onEnd: func() { end(errIdle) }}
+	sources := p.openSources()
+	f := &fetch.Fetch{Sources: sources, Meter: sources.Meter, Dials: p.ctx, ID: e.id, Size: size, TrustsSize: true, Sink: sink, OnDemand: true}
+	f.Opened = func() {
+		sink.expect(f)
+		f.Focus([]content.Span{span})
+	}
+
+	_, err := f.Run(ctx)
+	switch cause := context.Cause(ctx); {
+	case cause == errIdle:
+		return nil
+	case cause != nil:
+		return cause
+	}
+	return err
+}
+
+func (p *packFiles) openSources() *fetch.SourceSet {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.sources != nil {
+		return p.sources
+	}
+
+	p.sources = p.opener.Engine.NewSourceSet(report.NewMeter(nil, report.PhaseLocal), fetch.SourceOptions{})
+	for _, holder := range p.dir.peers {
+		p.sources.TryPeer(p.ctx, holder)
+	}
+	p.sources.SearchLAN(p.ctx, p.dir.ID)
+	if len(p.dir.peers) == 0 {
+		p.sources.SearchDHT(p.ctx, p.dir.ID)
+	}
+	return p.sources
+}
+
+// spanSink is a cache entry that reports when it has got a span.
+type spanSink struct {
+	*cacheEntry
+	span           content.Span
+	onGroup, onEnd func()
+
+	waitMu  sync.Mutex
+	missing []int64 // guarded by waitMu
+}
+
+// expect must be called when f knows which chunk groups the cache has.
+func (s *spanSink) expect(f *fetch.Fetch) {
+	s.waitMu.Lock()
+	defer s.waitMu.Unlock()
+	for i := s.span.First; i < s.span.End(); i++ {
+		if !f.Have.Has(i) {
+			s.missing = append(s.missing, i)
+		}
+	}
+	if len(s.missing) == 0 {
+		s.onEnd()
+	}
+}
+
+func (s *spanSink) Write(index int64, data []byte) error {
+	if err := s.cacheEntry.Write(index, data); err != nil {
+		return err
+	}
+	s.onGroup()
+
+	s.waitMu.Lock()
+	defer s.waitMu.Unlock()
+	s.missing = slices.DeleteFunc(s.missing, func(i int64) bool { return i == index })
+	if len(s.missing) == 0 {
+		s.onEnd()
+	}
+	return nil
+}
