@@ -214,7 +214,7 @@ func (o *oldFile) isWorthAssembling(p *plan, groupLen int) bool {
 	}
 	sample := o.buf[:0]
 	for _, part := range p.parts {
-		if part.found && len(sample) < chunkMax && o.readPart(part, part.shift, sample[len(sample):cap(sample)]) {
+		if part.found && len(sample) < ChunkMax && o.readPart(part, part.shift, sample[len(sample):cap(sample)]) {
 			sample = sample[:len(sample)+part.length()]
 		}
 	}

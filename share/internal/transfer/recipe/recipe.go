@@ -14,7 +14,7 @@ import (
 // without normalization. Chunks have 4 KiB on average, so a recipe takes 0.2 % of its chunk group.
 const (
 	chunkMin = 2 << 10
-	chunkMax = 16 << 10
+	ChunkMax = 16 << 10
 	window   = 64 // number of bytes that decide whether a chunk ends
 	cutBits  = 11 // a chunk ends where so many leading bits of the gear hash are zero
 	hashBits = 48
@@ -42,12 +42,12 @@ var gearTable = sync.OnceValue(func() *[256]uint64 {
 	return &table
 })
 
-// findCut returns the length of the first chunk of data.
-func findCut(data []byte) int {
+// FindCut returns the length of the first chunk of data.
+func FindCut(data []byte) int {
 	if len(data) <= chunkMin {
 		return len(data)
 	}
-	data = data[:min(len(data), chunkMax)]
+	data = data[:min(len(data), ChunkMax)]
 	gear := gearTable()
 	hash := uint64(0)
 	for _, b := range data[chunkMin-window : chunkMin-1] {
@@ -64,7 +64,7 @@ func findCut(data []byte) int {
 
 func cutIntoChunks(data []byte) (chunks []chunk) {
 	for len(data) > 0 {
-		n := findCut(data)
+		n := FindCut(data)
 		chunks = append(chunks, identifyChunk(data[:n]))
 		data = data[n:]
 	}
@@ -91,7 +91,7 @@ func decode(b []byte, groupLen int) ([]chunk, error) {
 	for i := range chunks {
 		chunks[i] = chunk(binary.BigEndian.Uint64(b[i*entryLen:]))
 		n := chunks[i].length()
-		if n == 0 || n > chunkMax || (n < chunkMin && i < len(chunks)-1) {
+		if n == 0 || n > ChunkMax || (n < chunkMin && i < len(chunks)-1) {
 			return nil, fmt.Errorf("%w: recipe with a chunk of %d bytes", wire.ErrMalformed, n)
 		}
 		total += n
