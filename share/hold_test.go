@@ -7,6 +7,7 @@ import (
 	"iter"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -55,6 +56,14 @@ func storedAt(l *Library, id content.ID) string {
 	return filepath.Join(storeDir(l), id.Hex()[:2], id.Hex())
 }
 
+// fileOfRecord is like storedAt, but also knows patches.
+func fileOfRecord(l *Library, id content.ID, r catalog.StoredRecord) string {
+	if r.IsPatch() {
+		return storedAt(l, id) + "." + r.Patch.Base.Hex()
+	}
+	return storedAt(l, id)
+}
+
 // unfinishedAt returns the directory for the files of an incomplete replica.
 func unfinishedAt(l *Library, id content.ID) string {
 	return filepath.Join(storeDir(l), "new", id.Hex())
@@ -87,7 +96,8 @@ func checkStore(t *testing.T, l *Library) {
 			unfinished = unfinished.Plus(catalog.Charge{Bytes: bytes, Cost: bytes + catalog.StoreRecord})
 			return nil
 		}
-		id, err := content.Parse(d.Name())
+		name, _, _ := strings.Cut(d.Name(), ".")
+		id, err := content.Parse(name)
 		if err != nil {
 			return err
 		}
@@ -95,11 +105,11 @@ func checkStore(t *testing.T, l *Library) {
 		if err != nil {
 			return err
 		}
-		if !ok || s.Size != info.Size() || s.Refs < 1 || path != storedAt(l, id) {
+		if !ok || s.FileSize() != info.Size() || s.Refs < 1 || path != fileOfRecord(l, id, s) {
 			t.Errorf("%s: %d bytes, recorded %v, as %+v", path, info.Size(), ok, s)
 		}
 		files++
-		sum = sum.Plus(catalog.ChargeOf(info.Size()))
+		sum = sum.Plus(s.Charge())
 		return nil
 	})
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -43,12 +43,12 @@ func TestAHomeIsMoved(t *testing.T) {
 	home += " of before"
 	l, end = open()
 	defer end()
-	f, err := l.files.Copies(false).Open(t.Context(), s.ID)
+	f, size, err := l.files.Copies(false).Open(t.Context(), s.ID)
 	if err != nil {
 		t.Fatalf("the listing of a directory is not served: %v", err)
 	}
 	defer f.Close()
-	if data, err := io.ReadAll(f); err != nil || contentID(data) != s.ID {
+	if data, err := io.ReadAll(io.NewSectionReader(f, 0, size)); err != nil || contentID(data) != s.ID {
 		t.Errorf("its listing is %q, %v", data, err)
 	}
 	if a, _ := lookAgain(t, l, dir, nil); a.News || a.Hashed != 0 {

@@ -160,7 +160,8 @@ func (r *Reviewer) copyVersion(ctx context.Context, s *survey, v report.Version,
 	defer r.copies.Refresh(v.ID)
 
 	sources := listDownloadSources(r.self, s.state, nil, pinset.Pin{Copies: s.listCopies(v.ID)})
-	o := share.HoldOptions{Kind: share.Kind(v.Kind.String()), Size: v.Size, Sources: sources, Previous: newer, InBackground: true}
+	o := share.HoldOptions{Kind: share.Kind(v.Kind.String()), Size: v.Size, Sources: sources, Previous: newer, IsOlder: true,
+		InBackground: true}
 	if err := r.downloadVersion(ctx, v, o, progress); err != nil {
 		return err
 	}

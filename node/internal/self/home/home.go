@@ -22,6 +22,7 @@ import (
 
 // Format is the version of the data directory that this program reads and writes. It increases when an older
 // program would misread the data of a newer one. Format 2 has no records in the forms of earlier releases; see share/migrate.go.
+// Its store of replicas may also have patches.
 const Format = 2
 
 const (

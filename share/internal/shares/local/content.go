@@ -8,6 +8,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/replicas"
+	"github.com/p2pshare/p2pshare/share/internal/store/saving"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/names"
@@ -36,10 +37,10 @@ type Content interface {
 	Close()
 }
 
-// file is a Content that is one complete file on the disk.
+// file is a Content that is complete on the disk.
 type file interface {
 	Content
-	osFile() *os.File
+	unverified() saving.Copy
 }
 
 // sharedFile is an open shared file. When it was opened, it still had the content that was shared.
@@ -56,6 +57,8 @@ func (h *sharedFile) Size() int64 { return h.check.Size }
 func (h *sharedFile) Close() { h.file.Close() }
 
 func (h *sharedFile) osFile() *os.File { return h.file.OSFile() }
+
+func (h *sharedFile) unverified() saving.Copy { return h.osFile() }
 
 func (h *sharedFile) Have(int64, int) ([][2]int64, int64, bool) { return nil, 0, true }
 
@@ -103,9 +106,14 @@ type replica struct {
 
 func (r replica) Size() int64 { return r.File.Size }
 
-func (r replica) Close() { r.File.File.Close() }
+func (r replica) Close() { r.Content.Close() }
 
-func (r replica) osFile() *os.File { return r.File.File }
+func (r replica) unverified() saving.Copy {
+	if f, ok := r.Content.PlainFile(); ok {
+		return f // which a download can clone
+	}
+	return r.Content
+}
 
 func (r replica) Current() bool { return r.IsStored() }
 

@@ -3,7 +3,6 @@ package local
 import (
 	"context"
 	"errors"
-	"os"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node"
@@ -105,17 +104,17 @@ func (fl *Files) CopiesForSynced(folder catalog.Key) (fetch.Source, saving.Copie
 
 func (s source) Source() fetch.Source { return s.files.Source(false) }
 
-func (s source) Open(ctx context.Context, id content.ID) (*os.File, error) {
+func (s source) Open(ctx context.Context, id content.ID) (saving.Copy, int64, error) {
 	h, err := s.files.Open(ctx, id, s.mayRead)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	f, isFile := h.(file)
 	if !isFile { // a download reads it through Source
 		h.Close()
-		return nil, report.ErrNotShared
+		return nil, 0, report.ErrNotShared
 	}
-	return f.osFile(), nil
+	return f.unverified(), h.Size(), nil
 }
 
 func (s source) Small(ctx context.Context, files []*fetch.SmallFile) (saving.Copier, error) {

@@ -113,7 +113,8 @@ func Open(path string) (_ *Catalog, err error) {
 	err = c.db.Update(func(tx *bbolt.Tx) error {
 		isNew := tx.Bucket(bucketShares) == nil
 		for _, name := range [][]byte{bucketShares, bucketPaths, bucketNames, bucketIDs, bucketFiles, bucketContents, bucketOutboards, bucketInodes, bucketOwned,
-			bucketReplicas, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketOwners, bucketOwnerNotes, bucketFollowed, bucketFollowedFiles, bucketSpellings} {
+			bucketReplicas, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketDoubtful,
+			bucketOwners, bucketOwnerNotes, bucketFollowed, bucketFollowedFiles, bucketSpellings} {
 			if _, err := tx.CreateBucketIfNotExists(name); err != nil {
 				return err
 			}

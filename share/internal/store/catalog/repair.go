@@ -76,7 +76,7 @@ func (c *Catalog) salvageFrom(path string) (r report.CatalogRepaired, err error)
 	for _, name := range [][]byte{bucketOutboards, bucketOwners, bucketOwnerNotes, bucketFollowed, bucketFollowedFiles, bucketRestricted, bucketVersions, bucketSightings,
 		bucketWithdrawals, bucketNetwork, bucketContentNetworks, bucketClosedContents, bucketFarCommands, bucketKeptCommands, bucketLinked, bucketLinkHolders,
 		bucketSaved, bucketFetched, bucketLeftOut, bucketExcluded, bucketInherited, bucketSpellings,
-		bucketTargets, bucketReplicas, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketRemoved,
+		bucketTargets, bucketReplicas, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketRemoved, bucketDoubtful,
 		bucketRevoked, bucketUnseeded} {
 		if err := s.copyBucket(name); err != nil {
 			return r, err
@@ -248,7 +248,7 @@ func (s *salvage) copyBucket(name []byte) error {
 // dropReplicasIfIncomplete deletes the records of all replicas if a record of a replica or an outboard was unreadable, because
 // these records depend on each other.
 func (s *salvage) dropReplicasIfIncomplete() (kept bool, err error) {
-	buckets := [][]byte{bucketReplicas, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketRemoved}
+	buckets := [][]byte{bucketReplicas, bucketParts, bucketStored, bucketDamaged, bucketStore, bucketRemoved, bucketDoubtful}
 	if !slices.ContainsFunc(append(buckets, bucketOutboards), func(name []byte) bool {
 		_, damaged := s.gaps[string(name)]
 		return damaged

@@ -18,6 +18,7 @@ import (
 //	damaged  content ID(32) group(8)       → ""             damaged chunk groups
 //	store    "used"                        → Bytes(8) Cost(8), the Charge of all stored files
 //	removed  content ID(32)                → ""             files that are being deleted; see bucketRemoved
+//	doubtful content ID(32) base ID(32)    → ""             files of chains that may have to go; see bucketDoubtful
 //
 // This peer keeps replicas for groups, and a part is one file of a replica. The outboards of
 // stored files are in the same bucket as the outboards of shared files.
@@ -112,19 +113,39 @@ func decodePartRecord(b []byte) (PartRecord, error) {
 // StoredRecord describes a file in the replica store.
 type StoredRecord struct {
 	Size int64
-	Refs int64 // number of replicas that contain the file; 0 only within the transaction that adds the file
+	Refs int64 // number of replicas that contain the file; 0 until a released content has left its chain
+
+	Patch     PatchRecord
+	Dependent content.ID // the content that is stored as a patch of this one; zero: none
 }
 
+// The second form is for a content in a chain; see patches.go.
+const (
+	storedRecordLen  = 16
+	chainedRecordLen = storedRecordLen + 16 + 2*32
+)
+
 func (s StoredRecord) encode() []byte {
-	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(s.Size)), uint64(s.Refs))
+	b := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(s.Size)), uint64(s.Refs))
+	if !s.IsInChain() {
+		return b
+	}
+	b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, uint64(s.Patch.Bytes)), uint64(s.Patch.Spans))
+	return append(append(b, s.Patch.Base[:]...), s.Dependent[:]...)
 }
 
 func decodeStoredRecord(b []byte) (StoredRecord, error) {
-	if len(b) != 16 {
+	if len(b) != storedRecordLen && len(b) != chainedRecordLen {
 		return StoredRecord{}, fmt.Errorf("catalog: stored record of %d bytes", len(b))
 	}
-	s := StoredRecord{Size: int64(binary.BigEndian.Uint64(b)), Refs: int64(binary.BigEndian.Uint64(b[8:]))}
-	if content.CheckSize(s.Size) != nil || s.Refs < 0 {
+	readNumber := func(at int) int64 { return int64(binary.BigEndian.Uint64(b[at:])) }
+	s := StoredRecord{Size: readNumber(0), Refs: readNumber(8)}
+	if len(b) == chainedRecordLen {
+		s.Patch = PatchRecord{Bytes: readNumber(16), Spans: readNumber(24), Base: content.ID(b[32:64])}
+		s.Dependent = content.ID(b[64:])
+	}
+	if content.CheckSize(s.Size) != nil || s.Refs < 0 || s.Patch.Bytes < 0 || s.Patch.Spans < 0 ||
+		s.IsInChain() != (len(b) == chainedRecordLen) {
 		return StoredRecord{}, errors.New("catalog: stored record makes no sense")
 	}
 	return s, nil
@@ -141,9 +162,11 @@ const (
 	StoreRecord = 512
 )
 
-func ChargeOf(size int64) Charge {
+func ChargeOf(size int64) Charge { return chargeFile(size, size) }
+
+func chargeFile(size, contentSize int64) Charge {
 	cost := StoreRecord + (size+storeBlock-1)/storeBlock*storeBlock
-	if groups := content.GroupCount(size); groups > 1 {
+	if groups := content.GroupCount(contentSize); groups > 1 {
 		cost += 32 * groups
 	}
 	return Charge{size, cost}

@@ -5,13 +5,17 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/names"
 )
+
+var chainedRecord = StoredRecord{Size: 6, Refs: 7, Patch: PatchRecord{Bytes: 8, Spans: 9, Base: content.ID{10}}, Dependent: content.ID{11}}
 
 func FuzzStoreRecords(f *testing.F) {
 	f.Add(ReplicaRecord{Stage: ReplicaComplete, Kind: names.KindDir, Adopted: true, Size: 1, Files: 2, Bytes: 3, Verified: 4}.encode())
 	f.Add(PartRecord{true, 5}.encode())
-	f.Add(StoredRecord{6, 7}.encode())
+	f.Add(StoredRecord{Size: 6, Refs: 7}.encode())
+	f.Add(chainedRecord.encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if r, err := decodeReplicaRecord(b); err == nil && string(r.encode()) != string(b) {
 			t.Errorf("replica record %x is written as %x", b, r.encode())
@@ -32,7 +36,9 @@ func TestStoreRecordsKeepTheirForm(t *testing.T) {
 			Stage: ReplicaComplete, Kind: names.KindDir, Adopted: true, Size: 1, Files: 2, Bytes: 3, Verified: 4}.encode(),
 		"01010100" + strings.Repeat("00", 32): ReplicaRecord{Stage: ReplicaFetching, Kind: names.KindFile}.encode(),
 		"010000000000000005":                  PartRecord{true, 5}.encode(),
-		"00000000000000060000000000000007":    StoredRecord{6, 7}.encode(),
+		"00000000000000060000000000000007":    StoredRecord{Size: 6, Refs: 7}.encode(),
+		"0000000000000006" + "0000000000000007" + "0000000000000008" + "0000000000000009" +
+			"0a" + strings.Repeat("00", 31) + "0b" + strings.Repeat("00", 31): chainedRecord.encode(),
 	} {
 		if fmt.Sprintf("%x", got) != want {
 			t.Errorf("record is %x, want %s", got, want)

@@ -243,20 +243,27 @@ func (rs Replicas) RemoveParts(replica, only content.ID) (gone []content.ID, fre
 }
 
 // unrefStoredFile records that a replica no longer needs a file in the store. If it was the last replica with
-// this file, unrefStoredFile removes the record of the file.
-func unrefStoredFile(tx *bbolt.Tx, id content.ID) (wasLastRef bool, err error) {
+// this file, unrefStoredFile removes the record of the file, or marks a file in a chain as doubtful.
+func unrefStoredFile(tx *bbolt.Tx, id content.ID) (isRemoved bool, err error) {
 	s, ok, err := stored.getInTx(tx, id[:])
 	if err != nil || !ok {
 		return false, err
 	}
 	s.Refs--
 	if s.Refs > 0 {
-		return false, tx.Bucket(bucketStored).Put(id[:], s.encode())
+		return false, putStoredRecord(tx, s)
 	}
+	if s.IsInChain() {
+		return false, errors.Join(putStoredRecord(tx, s), markDoubtful(tx, s.Name()))
+	}
+	return true, deleteStoredRecord(tx, id)
+}
+
+func deleteStoredRecord(tx *bbolt.Tx, id content.ID) error {
 	if err := errors.Join(tx.Bucket(bucketStored).Delete(id[:]), clearDamage(tx, id)); err != nil {
-		return true, err
+		return err
 	}
-	return true, dropOutboardIfUnused(tx, id)
+	return dropOutboardIfUnused(tx, id)
 }
 
 // Forget deletes the record of a replica that has no files any more, and records that the removed files were

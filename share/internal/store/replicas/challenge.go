@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"time"
 
@@ -227,7 +226,7 @@ func (s *Store) Prove(ctx context.Context, id content.ID) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if info, err := os.Stat(s.storedFilePath(p.ID)); err != nil || info.Size() != p.Size {
+		if !s.isOnDisk(p.ID) {
 			s.recordDamage(p.ID, 0, ErrDamaged)
 			return fmt.Errorf("%s: %w", id, report.ErrUnproven)
 		}
@@ -238,7 +237,7 @@ func (s *Store) Prove(ctx context.Context, id content.ID) error {
 	p := pickWeightedRandomFile(parts)
 	h, err := s.Open(p.ID)
 	if err == nil {
-		defer h.File.Close()
+		defer h.Content.Close()
 		buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
 		defer disk.GroupBuffers.Put(buf)
 		err = h.ReadGroup(rand.Int64N(content.GroupCount(p.Size)), buf)
@@ -258,7 +257,7 @@ func (s *Store) FindMissing(ctx context.Context) error {
 		if err = errors.Join(err, ctx.Err()); err != nil {
 			return err
 		}
-		if info, err := os.Stat(s.storedFilePath(at.ID)); err != nil || info.Size() != at.Size {
+		if !s.isOnDisk(at.ID) {
 			s.recordDamage(at.ID, 0, ErrDamaged)
 		}
 	}

@@ -59,9 +59,12 @@ func (h *replicaDownload) downloadDir(ctx context.Context) error {
 	if err := h.downloadMissingFiles(ctx, t, missing.Bytes); err != nil {
 		return err
 	}
-	h.batch = append(h.batch, found...)
+	last, err := h.takeSyncedBatch(found...)
+	if err != nil {
+		return err
+	}
 	verified := h.findVerifiedSince()
-	return h.flushBatch(func(r *catalog.ReplicaRecord) {
+	return h.completeReplica(ctx, last, func(r *catalog.ReplicaRecord) {
 		r.Stage, r.Kind, r.Size, r.Files = catalog.ReplicaComplete, names.KindDir, t.Size, t.Files
 		r.Verified = verified.UnixNano()
 	})
@@ -174,21 +177,24 @@ func (h *replicaDownload) Saved(local string, f catalog.HashedFile) error {
 	if !full {
 		return nil
 	}
-	return h.flushBatch(func(*catalog.ReplicaRecord) {})
+	batch, err := h.takeSyncedBatch()
+	if err != nil {
+		return err
+	}
+	return h.commitFiles(batch, func(*catalog.ReplicaRecord) {})
 }
 
-func (h *replicaDownload) flushBatch(change func(*catalog.ReplicaRecord)) error {
+// takeSyncedBatch empties the batch, and returns its files after the given ones.
+func (h *replicaDownload) takeSyncedBatch(found ...catalog.HashedFile) ([]catalog.HashedFile, error) {
 	h.mu.Lock()
-	batch := h.batch
+	batch := append(found, h.batch...)
 	h.batch = nil
 	h.bytes = 0
 	h.mu.Unlock()
-	if len(batch) > 0 {
-		if err := h.written.Sync(); err != nil {
-			return err
-		}
+	if len(batch) == 0 {
+		return nil, nil
 	}
-	return h.commitFiles(batch, change)
+	return batch, h.written.Sync()
 }
 
 // checkFreeSpaceInDir is disk.CheckSpace for the path of a directory.

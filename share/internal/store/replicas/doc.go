@@ -4,6 +4,6 @@
 // after a crash.
 //
 // The package knows nothing of groups, and does not decide which peer stores what: package coord does. Begin
-// with store.go, which describes the files, and then replicate.go. Most of its tests are in package share, because
-// they need real peers.
+// with store.go, which describes the files, and then replicate.go. chain.go explains how the versions of a large file
+// share their data. Most of its tests are in package share, because they need real peers.
 package replicas

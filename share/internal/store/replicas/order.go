@@ -8,6 +8,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
+	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // cleanUpAfterCrash cleans up after a crash. It deletes only files that were being removed. Recover handles other files
@@ -29,7 +30,7 @@ func (s *Store) cleanUpAfterCrash() error {
 		}
 	}
 	for _, id := range dropping {
-		if err := s.removeReplica(context.Background(), id); err != nil {
+		if err := s.removeParts(context.Background(), id); err != nil { // Run shortens the chains, which can take long
 			return err
 		}
 	}
@@ -80,8 +81,8 @@ func (s *Store) deleteLeftoverDownloads() error {
 	return err
 }
 
-// Collect removes incomplete replicas that are neither needed nor being downloaded. It returns how many it has removed,
-// and how many bytes it has freed.
+// Collect removes incomplete replicas that are neither needed nor being downloaded, and what is left of released versions. It
+// returns how many replicas it has removed, and how many bytes it has freed.
 func (s *Store) Collect(ctx context.Context, isNeeded func(content.ID) bool) (holds, bytes int64, err error) {
 	for h, err := range s.Unfinished(ctx) {
 		if err != nil {
@@ -96,12 +97,20 @@ func (s *Store) Collect(ctx context.Context, isNeeded func(content.ID) bool) (ho
 			return holds, bytes, err
 		}
 		if collected {
-			after := s.Usage()
 			holds++
-			bytes += max(0, before.Used+before.Overhead-after.Used-after.Overhead)
+			bytes += s.measureFreedSince(before)
 		}
 	}
+
+	before := s.Usage()
+	s.shortenChains(ctx)
+	bytes += s.measureFreedSince(before)
 	return holds, bytes, s.checkMounted()
+}
+
+func (s *Store) measureFreedSince(before report.Usage) int64 {
+	after := s.Usage()
+	return max(0, before.Used+before.Overhead-after.Used-after.Overhead)
 }
 
 // removeIncompleteReplica removes an incomplete replica, unless it is in use.

@@ -54,12 +54,16 @@ func (s *Store) Run(ctx context.Context) error {
 func (s *Store) Recover(ctx context.Context) error {
 	s.recovering.Lock()
 	defer s.recovering.Unlock()
-	strays, err := s.findUnrecordedFiles(ctx)
+	s.deleteReplacedFiles() // otherwise they would be recovered; shortenChains reports a failure
+	strays, patches, err := s.findUnrecordedFiles(ctx)
 	s.setUnrecordedFiles(strays)
-	if err != nil || len(strays) == 0 {
+	s.protectBases(patches)
+	defer s.protectBases(nil)
+	s.shortenChains(ctx)
+	if err != nil || len(strays)+len(patches) == 0 {
 		return err
 	}
-	s.Log.Info("files in the store of replicas have no record, and are verified", "files", len(strays))
+	s.Log.Info("files in the store of replicas have no record, and are verified", "files", len(strays)+len(patches))
 	pace := disk.NewPacer(recoverRate)
 	hashed := func(n int) { pace.Wait(ctx, n) }
 	var batch []catalog.HashedFile
@@ -87,6 +91,9 @@ func (s *Store) Recover(ctx context.Context) error {
 			bytes = 0
 		}
 	}
+	if err := s.recoverPatches(ctx, patches, hashed); err != nil {
+		return err
+	}
 	for _, f := range listings {
 		if err := s.recordDirAsReplica(f); err != nil {
 			return err
@@ -97,17 +104,18 @@ func (s *Store) Recover(ctx context.Context) error {
 	for _, h := range left {
 		s.Log.Warn("a file in the store of replicas is not a complete replica, and stays as it is", "path", s.storedFilePath(h.ID), "damaged", h.Damaged)
 	}
+	s.setStrayPatches(patches)
 	return err
 }
 
-// findUnrecordedFiles returns the files of the store that have no record.
-func (s *Store) findUnrecordedFiles(ctx context.Context) (strays []report.Held, err error) {
+// findUnrecordedFiles returns the plain files that have no record, and the files for recoverPatches.
+func (s *Store) findUnrecordedFiles(ctx context.Context) (strays []report.Held, patches []catalog.StoredName, err error) {
 	if err := s.checkMounted(); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	dirs, err := disk.ReadDir(s.Dir)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	for _, d := range dirs {
 		if len(d.Name()) != 2 || !d.IsDir() {
@@ -115,21 +123,28 @@ func (s *Store) findUnrecordedFiles(ctx context.Context) (strays []report.Held, 
 		}
 		files, err := disk.ReadDir(filepath.Join(s.Dir, d.Name()))
 		if err = errors.Join(err, ctx.Err()); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		for _, f := range files {
-			id, err := content.Parse(f.Name())
+			name, err := parseStoredName(f.Name())
+			id := name.ID
 			if err != nil || !f.Type().IsRegular() || id.Hex()[:2] != d.Name() {
 				continue
 			}
+			if s.isUnrecordedForm(name) {
+				patches = append(patches, name)
+			}
+			if !name.Base.IsZero() {
+				continue
+			}
 			if stray, err := s.isUnrecordedFile(id); err != nil {
-				return nil, err
+				return nil, nil, err
 			} else if info, err := f.Info(); stray && err == nil {
 				strays = append(strays, report.Held{ID: id, Kind: names.KindFile, Size: info.Size(), Bytes: info.Size(), Files: 1})
 			}
 		}
 	}
-	return strays, nil
+	return strays, patches, nil
 }
 
 // isUnrecordedFile reports whether the store has a file for id, but the catalog has no record of it.
@@ -264,11 +279,14 @@ func (s *Store) verifyUnrecordedFile(ctx context.Context, id content.ID, hashed 
 
 // isListing reports whether a file is the listing of a directory.
 func isListing(file catalog.HashedFile) bool {
-	size := file.Record.Identity.Size
+	return isListingAt(file.Path, file.Record.Identity.Size)
+}
+
+func isListingAt(path string, size int64) bool {
 	if size == 0 || size > listing.SizeMax {
 		return false
 	}
-	f, err := osfile.Open(file.Path)
+	f, err := osfile.Open(path)
 	if err != nil {
 		return false
 	}
@@ -302,7 +320,7 @@ func (s *Store) Strays() (all []report.Held, err error) {
 			all = append(all, h)
 		}
 	}
-	return all, nil
+	return append(all, s.describeStrayPatches()...), nil
 }
 
 // RemoveStray deletes a file that Strays has returned.
@@ -312,13 +330,18 @@ func (s *Store) RemoveStray(id content.ID) error {
 	}
 	s.changing.Lock()
 	defer s.changing.Unlock()
+	for _, name := range s.findStrayPatches() {
+		if name.ID != id {
+			continue
+		}
+		if err := deleteIfExists(s.pathOf(name)); err != nil {
+			return err
+		}
+	}
 	if _, ok, err := s.Catalog.Replicas.GetStored(id); ok || err != nil {
 		return err
 	}
-	if err := os.Remove(s.storedFilePath(id)); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
+	return deleteIfExists(s.storedFilePath(id))
 }
 
 // Recovered returns a number that changes when replicas were recorded or merged without a call of Replicate or

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -197,12 +196,12 @@ func (h *replicaDownload) downloadFile(ctx context.Context) error {
 		if err := h.store.Catalog.Replicas.AddParts(h.id, []catalog.Part{{ID: h.id, PartRecord: catalog.PartRecord{Size: stored.Size}}}); err != nil {
 			return err
 		}
-		return h.recordFiles(nil, whole)
+		return h.completeReplica(ctx, nil, whole)
 	}
 	if f, ok, err := h.verifyUnrecordedFile(ctx); err != nil {
 		return err
 	} else if ok {
-		return h.commitFiles([]catalog.HashedFile{f}, whole)
+		return h.completeReplica(ctx, []catalog.HashedFile{f}, whole)
 	}
 	room := &spaceReservation{replicaDownload: h, max: h.options.Size}
 	if room.max == 0 {
@@ -214,7 +213,7 @@ func (h *replicaDownload) downloadFile(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return h.commitFiles([]catalog.HashedFile{f}, whole)
+	return h.completeReplica(ctx, []catalog.HashedFile{f}, whole)
 }
 
 // verifyUnrecordedFile verifies the file that the store has for the content without a record. It returns false if there
@@ -424,6 +423,12 @@ func (s *Store) Release(ctx context.Context, id content.ID) error {
 
 // removeReplica removes a replica, even if it is incomplete.
 func (s *Store) removeReplica(ctx context.Context, id content.ID) error {
+	defer s.shortenChains(ctx)
+	return s.removeParts(ctx, id)
+}
+
+// removeParts removes the record of a replica, and those of its files that are in no chain.
+func (s *Store) removeParts(ctx context.Context, id content.ID) error {
 	r, ok, err := s.Catalog.Replicas.Get(id)
 	if err != nil || !ok {
 		return err
@@ -466,9 +471,7 @@ func (s *Store) removeFileBatch(id, only content.ID, removed []content.ID) (_ []
 		return removed, false, err
 	}
 	for _, id := range gone {
-		if e := os.Remove(s.storedFilePath(id)); e != nil && !errors.Is(e, fs.ErrNotExist) {
-			err = errors.Join(err, e)
-		}
+		err = errors.Join(err, s.deleteReleasedFile(catalog.StoredName{ID: id}))
 	}
 	s.settleReservation(catalog.Charge{}, catalog.Charge{}.Minus(freed))
 	return append(removed, gone...), more, err

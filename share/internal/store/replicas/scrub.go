@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/node/kit/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
+	"github.com/p2pshare/p2pshare/share/internal/store/replicas/patch"
 	"github.com/p2pshare/p2pshare/share/internal/system/bitfield"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
@@ -85,6 +87,7 @@ func (s *scrubRun) scrubContent(ctx context.Context, p catalog.Part) error {
 	if err != nil {
 		return err
 	}
+	s.repairBases(ctx, p.ID)
 	good, err := s.findIntactGroups(ctx, p, o)
 	if err != nil || good == nil {
 		return err
@@ -96,6 +99,7 @@ func (s *scrubRun) scrubContent(ctx context.Context, p catalog.Part) error {
 			return err
 		}
 		if err := s.repairGroups(ctx, p, o, good); err != nil {
+			s.store.checkOtherVersions(p.ID, good)
 			return fmt.Errorf("repair %s: %w", p.ID, disk.NoSpace(err))
 		}
 		s.found.Repaired += wrong
@@ -134,23 +138,19 @@ func (s *scrubRun) verifyOrRefetchOutboard(ctx context.Context, p catalog.Part) 
 // meantime. It truncates a file that is too long.
 func (s *scrubRun) findIntactGroups(ctx context.Context, p catalog.Part, o *content.Outboard) (*bitfield.Bitfield, error) {
 	good := bitfield.New(content.GroupCount(p.Size))
-	f, err := osfile.Open(s.store.storedFilePath(p.ID))
-	if errors.Is(err, fs.ErrNotExist) {
-		if _, ok, err := s.store.Catalog.Replicas.GetStored(p.ID); !ok || err != nil {
-			return nil, err
-		}
+	f, err := s.store.openContent(p.ID)
+	if errors.Is(err, report.ErrNotShared) {
+		return nil, nil
+	}
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, report.ErrNotShareable) || errors.Is(err, patch.ErrMalformed) {
 		return good, nil
 	}
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	disk.DropFromCache(f)
-	info, err := f.Stat()
-	if err != nil {
-		return nil, err
-	}
-	if info.Size() > p.Size && info.Mode().IsRegular() { // cut off bytes after the end of the content, because the verification below does not read them
+	f.dropFromCache()
+	if s.store.isTooLong(p.ID, f) { // cut off bytes after the end of the file, because the verification below does not read them
 		if err := s.store.truncateToSize(p); err != nil {
 			return nil, err
 		}
@@ -165,7 +165,7 @@ func (s *scrubRun) findIntactGroups(ctx context.Context, p catalog.Part, o *cont
 		got, _ := f.ReadAt(buf[:n], i*content.GroupSize)
 		s.found.Read += int64(got)
 		s.meter.Add(int64(n))
-		if got == n && disk.VerifyGroup(p.ID, o, i, buf[:n]) == nil && info.Mode().IsRegular() {
+		if got == n && disk.VerifyGroup(p.ID, o, i, buf[:n]) == nil {
 			good.Set(i)
 		}
 	}
@@ -187,32 +187,54 @@ func (s *scrubRun) sourcesForRepair(ctx context.Context) *fetch.SourceSet {
 }
 
 // repairGroups downloads the damaged groups, and overwrites them in the file. It never writes to intact groups, so
-// a crash can't damage them.
+// a crash can't damage them. A patch passes the data of its spans on to its base.
 func (s *scrubRun) repairGroups(ctx context.Context, p catalog.Part, o *content.Outboard, good *bitfield.Bitfield) error {
 	f, err := s.store.openForRepair(p)
+	if errors.Is(err, patch.ErrMalformed) {
+		return s.replacePatch(ctx, p, o)
+	}
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	sources := s.sourcesForRepair(ctx)
-	before := sources.FetchedBytes()
-	get := &fetch.Fetch{Sources: sources, Meter: report.NewMeter(nil, report.PhaseFetching), ID: p.ID, Size: p.Size,
-		Sink: repairSink{file: f}, Outboard: o, Have: good.Clone()}
-	_, err = get.Run(ctx)
-	s.found.Fetched += sources.FetchedBytes() - before
+	if err := s.fetchGroups(ctx, p, o, good, f); err != nil {
+		return err
+	}
+	if err := f.sync(s.store.Dir); err != nil {
+		return err
+	}
+
+	repaired, err := s.store.openContent(p.ID) // the files may have been rewritten meanwhile
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(f.Sync(), syncDirs(s.store.Dir, map[string]bool{filepath.Dir(f.Name()): true})); err != nil {
-		return err
+	defer repaired.Close()
+	repaired.dropFromCache()
+	if err := checkRepairedGroups(p, o, good, repaired); err != nil {
+		return &fs.PathError{Op: "read back", Path: repaired.ownFile().Name(), Err: err}
 	}
-	disk.DropFromCache(f)
+	return nil
+}
+
+// fetchGroups downloads the chunk groups that are not in good.
+func (s *scrubRun) fetchGroups(ctx context.Context, p catalog.Part, o *content.Outboard, good *bitfield.Bitfield, to io.WriterAt) error {
+	sources := s.sourcesForRepair(ctx)
+	before := sources.FetchedBytes()
+	get := &fetch.Fetch{Sources: sources, Meter: report.NewMeter(nil, report.PhaseFetching), ID: p.ID, Size: p.Size,
+		Sink: repairSink{file: to}, Outboard: o, Have: good.Clone()}
+	_, err := get.Run(ctx)
+	s.found.Fetched += sources.FetchedBytes() - before
+	return err
+}
+
+// checkRepairedGroups verifies the chunk groups that are not in good.
+func checkRepairedGroups(p catalog.Part, o *content.Outboard, good *bitfield.Bitfield, f io.ReaderAt) error {
 	buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
 	defer disk.GroupBuffers.Put(buf)
 	for i := good.NextClear(0); i < good.Len(); i = good.NextClear(i + 1) {
 		n := content.GroupLen(p.Size, i)
 		if got, _ := f.ReadAt(buf[:n], i*content.GroupSize); got < n || disk.VerifyGroup(p.ID, o, i, buf[:n]) != nil {
-			return &fs.PathError{Op: "read back", Path: f.Name(), Err: fmt.Errorf("chunk group %d: the disk returned other data than was written: %w", i, ErrDamaged)}
+			return fmt.Errorf("chunk group %d: the disk returned other data than was written: %w", i, ErrDamaged)
 		}
 	}
 	return nil
@@ -222,7 +244,7 @@ func (s *scrubRun) repairGroups(ctx context.Context, p catalog.Part, o *content.
 // is complete.
 type repairSink struct {
 	fetch.Discard
-	file *os.File
+	file io.WriterAt
 }
 
 func (m repairSink) Write(index int64, data []byte) error {
@@ -230,15 +252,28 @@ func (m repairSink) Write(index int64, data []byte) error {
 	return disk.NoSpace(err)
 }
 
-// openForRepair opens a file of the store for writing, and sets its size. It creates the file and its directory if
-// they are missing, because the store may be on a new, empty disk.
-func (s *Store) openForRepair(p catalog.Part) (*os.File, error) {
+// openForRepair opens the files of a content for writing, and sets their sizes. It returns patch.ErrMalformed if a patch
+// is missing or has a damaged table.
+func (s *Store) openForRepair(p catalog.Part) (*Content, error) {
 	s.changing.Lock()
 	defer s.changing.Unlock()
-	if _, ok, err := s.Catalog.Replicas.GetStored(p.ID); err != nil || !ok {
-		return nil, errors.Join(err, report.ErrNotHeld) // the replica was released meanwhile
+	needed, err := s.listNeededFiles(p.ID)
+	if errors.Is(err, report.ErrNotShared) {
+		return nil, report.ErrNotHeld // the replica was released meanwhile
 	}
-	path := s.storedFilePath(p.ID)
+	if err != nil {
+		return nil, err
+	}
+
+	files := map[string]catalog.StoredFile{}
+	for _, f := range needed {
+		files[s.pathOf(f.Name())] = f
+	}
+	return s.openFiles(listNames(needed), func(path string) (*os.File, error) { return openWithSize(path, files[path].FileSize()) })
+}
+
+// openWithSize creates the file and its directory if they are missing, because the store may be on a new, empty disk.
+func openWithSize(path string, size int64) (*os.File, error) {
 	if info, err := os.Lstat(path); err == nil && !info.Mode().IsRegular() {
 		if err := osfile.RemoveAll(path); err != nil {
 			return nil, err
@@ -251,11 +286,17 @@ func (s *Store) openForRepair(p catalog.Part) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := f.Truncate(p.Size); err != nil {
+	if err := f.Truncate(size); err != nil {
 		f.Close()
 		return nil, err
 	}
 	return f, nil
+}
+
+func (s *Store) isTooLong(id content.ID, c *Content) bool {
+	r, _, err := s.Catalog.Replicas.GetStored(id)
+	info, statErr := c.ownFile().Stat()
+	return err == nil && statErr == nil && info.Size() > r.FileSize()
 }
 
 // truncateToSize truncates the file of a stored content to its size.

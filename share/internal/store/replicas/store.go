@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -51,6 +50,7 @@ type Options struct {
 	Sources      []peer.AddrInfo
 	Adopt        bool
 	Previous     content.ID
+	IsOlder      bool
 	InBackground bool
 	Overdraft    int64
 	Progress     func(report.Progress)
@@ -66,8 +66,9 @@ type ScrubOptions struct {
 
 // Store is the store of replicas. Its files are named after their content IDs, and are not shares.
 //
-//	store/ab/ab12…   one content: a file, or the listing of a directory
-//	store/new/ID/    the downloaded files of the incomplete replica ID
+//	store/ab/ab12…        one content: a file, or the listing of a directory
+//	store/ab/ab12….cd34…  the content ab12…, as a patch of the content cd34…; see chain.go
+//	store/new/ID/         the downloaded files of the incomplete replica ID
 //
 // The catalog has a record for each file; see recover.go for files without one. A file is written below new,
 // synced, moved to its final place, and recorded in one transaction with its outboard and its replica.
@@ -85,7 +86,10 @@ type Store struct {
 
 	// changing is held while files are moved or removed together with their records, so that each recorded
 	// file exists.
-	changing sync.RWMutex
+	changing   sync.RWMutex
+	strayBases map[content.ID]bool // guarded by changing; see protectBases
+
+	shortening chan struct{} // capacity 1; has a token while shortenChains runs
 
 	away     atomic.Bool // the disk of the store was not mounted at the last check
 	returned atomic.Bool // the disk was mounted again, and FindMissing has not run since
@@ -94,13 +98,14 @@ type Store struct {
 	recovering sync.Mutex    // held by Recover
 	recovered  atomic.Int64  // see Recovered
 
-	mu         sync.Mutex                    // guards the fields below
-	quota      int64                         // 0: no limit
-	used       catalog.Charge                // disk space of the files that the catalog lists
-	reserved   catalog.Charge                // disk space that running downloads still need
-	unfinished map[content.ID]catalog.Charge // disk space of the incomplete replicas that are not being downloaded
-	busy       map[content.ID]chan struct{}  // closed when the running Replicate or Release of this content ends
-	strays     []report.Held                 // files that had no record at the last call of Recover; not modified
+	mu           sync.Mutex                    // guards the fields below
+	quota        int64                         // 0: no limit
+	used         catalog.Charge                // disk space of the files that the catalog lists
+	reserved     catalog.Charge                // disk space that running downloads still need
+	unfinished   map[content.ID]catalog.Charge // disk space of the incomplete replicas that are not being downloaded
+	busy         map[content.ID]chan struct{}  // closed when the running Replicate or Release of this content ends
+	strays       []report.Held                 // files that had no record at the last call of Recover; not modified
+	strayPatches []catalog.StoredName          // patches that the last call of Recover could not use
 }
 
 // parallelMax is how many replicas are downloaded at the same time. Each download opens its own data streams,
@@ -109,7 +114,7 @@ const parallelMax = 8
 
 // Open returns the store. It first completes removals that were interrupted.
 func Open(cfg Config) (*Store, error) {
-	s := &Store{Config: cfg, slots: make(chan struct{}, parallelMax), mounted: make(chan struct{}, 1),
+	s := &Store{Config: cfg, slots: make(chan struct{}, parallelMax), mounted: make(chan struct{}, 1), shortening: make(chan struct{}, 1),
 		unfinished: map[content.ID]catalog.Charge{}, busy: map[content.ID]chan struct{}{}}
 	var err error
 	s.used, err = s.Catalog.Replicas.UsedSpace()
@@ -174,40 +179,43 @@ var ErrDamaged = errors.New("the copy is damaged")
 // goroutine at a time may use a File.
 type File struct {
 	catalog.GroupCheck
-	File  *os.File
-	store *Store
-	sound bool // the outboard was verified
+	Content *Content
+	store   *Store
+	sound   bool // the outboard was verified
 }
 
 // Open opens a file in the store by its content ID. It returns ErrNotShared if the store has no such file, or
 // if the file is missing on the disk.
 func (s *Store) Open(id content.ID) (*File, error) {
 	r, ok, err := s.Catalog.Replicas.GetStored(id)
-	if err == nil && !ok {
+	if err == nil && (!ok || r.Refs == 0) {
 		err = report.ErrNotShared
 	}
 	if err != nil {
 		return nil, err
 	}
-	file, _, err := disk.OpenSharedPath(s.storedFilePath(id))
+	c, err := s.openContent(id)
+	if errors.Is(err, report.ErrNotShared) {
+		return nil, err
+	}
 	if err != nil {
 		s.recordDamage(id, 0, err)
 		return nil, report.ErrNotShared
 	}
-	return &File{GroupCheck: s.Catalog.NewGroupCheck(id, r.Size), File: file, store: s}, nil
+	return &File{GroupCheck: s.Catalog.NewGroupCheck(id, r.Size), Content: c, store: s}, nil
 }
 
 // IsStored reports whether the store still has the content.
 func (f *File) IsStored() bool {
-	_, ok, err := f.store.Catalog.Replicas.GetStored(f.ID)
-	return err == nil && ok
+	r, _, err := f.store.Catalog.Replicas.GetStored(f.ID)
+	return err == nil && r.Refs > 0
 }
 
 // ReadGroup reads a chunk group into buf, and verifies it. If the group is damaged, ReadGroup records the
 // damage and returns ErrDamaged.
 func (f *File) ReadGroup(index int64, buf *[content.GroupSize]byte) error {
 	data := buf[:content.GroupLen(f.Size, index)]
-	if err := disk.ReadGroup(f.File, f.Size, index, buf); err != nil {
+	if err := disk.ReadGroup(f.Content, f.Size, index, buf); err != nil {
 		data = nil // data that can't be read counts as damaged, whatever the reason
 	}
 	right, err := f.Matches(index, data)

@@ -3,7 +3,6 @@ package saving
 import (
 	"context"
 	"io"
-	"os"
 
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
@@ -44,10 +43,16 @@ type Job struct {
 type Copies interface {
 	// Source returns the source that is reported for copied data.
 	Source() fetch.Source
-	// Open opens a file that probably has this content. The caller closes it.
-	Open(ctx context.Context, id content.ID) (*os.File, error)
+	// Open opens a file that probably has this content, and returns the size of the content. The caller closes it.
+	Open(ctx context.Context, id content.ID) (Copy, int64, error)
 	// Small is like Open, but looks for several small files (one chunk group each) at once.
 	Small(ctx context.Context, files []*fetch.SmallFile) (Copier, error)
+}
+
+// Copy is an open file, or a content that is stored in several files.
+type Copy interface {
+	io.ReaderAt
+	io.Closer
 }
 
 // Copier reads a file's content into buf from somewhere on this machine. The data is not verified. It returns

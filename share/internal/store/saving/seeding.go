@@ -2,7 +2,6 @@ package saving
 
 import (
 	"context"
-	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -23,58 +22,61 @@ type localGroups struct {
 	ctx    context.Context // context of the download, because the methods of fetch.Sink have no parameter for it
 
 	mu    sync.Mutex
-	files []*os.File    // guarded by mu: local files that may contain parts of the wanted content; nil until opened
+	files []Copy        // guarded by mu: local files that may contain parts of the wanted content; nil until opened
 	last  *recipe.Group // guarded by mu until the size is proved: the last chunk group, if it was built from the old version
 
-	old           *os.File // one of files, set together with them; nil: there is no old version
+	old           Copy // one of files, set together with them; nil: there is no old version
 	oldSize       int64
 	copiedFromOld int64 // number of bytes that the old version had at the same offset
 }
 
 // openCandidateFiles opens the files that may have matching chunk groups. size is the expected size of the content. The
 // most likely files come first.
-func (s *localGroups) openCandidateFiles(size int64) ([]*os.File, error) {
+func (s *localGroups) openCandidateFiles(size int64) ([]Copy, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.files != nil {
 		return s.files, nil
 	}
-	s.files = []*os.File{}
-	add := func(f *os.File, _ fs.FileInfo, err error) {
+	s.files = []Copy{}
+	add := func(f Copy, _ int64, err error) {
 		if err == nil {
 			s.files = append(s.files, f)
 		}
 	}
-	addVersion := func(f *os.File, _ fs.FileInfo, err error) {
-		add(f, nil, err)
-		if err != nil || s.old != nil {
-			return
-		}
-		if info, err := f.Stat(); err == nil && info.Size() > 0 {
-			s.oldSize = info.Size()
+	addVersion := func(f Copy, size int64, err error) {
+		add(f, size, err)
+		if err == nil && s.old == nil && size > 0 {
+			s.oldSize = size
 			s.old = f
 		}
 	}
 	v := s.target
-	f, err := v.Job.Here.Open(s.ctx, v.ID)
-	add(f, nil, err)
-	addVersion(seedFile{v.Root, v.Name}.open())
+	add(v.Job.Here.Open(s.ctx, v.ID))
+	addVersion(openSeed(seedFile{v.Root, v.Name}))
 	if previous, ok := v.Job.Previous[v.ID]; ok {
-		f, err := v.Job.Here.Open(s.ctx, previous)
-		addVersion(f, nil, err)
+		addVersion(v.Job.Here.Open(s.ctx, previous))
 	}
 	if v.duplicate != "" {
-		add(seedFile{v.Root, v.duplicate}.open())
+		add(openSeed(seedFile{v.Root, v.duplicate}))
 	}
 	similar, err := v.Job.Seeds.similarFiles(s.ctx, v.Path, size)
 	for _, seed := range similar {
 		if filepath.Base(seed.path) == path.Base(string(v.Path)) {
-			addVersion(seed.open())
+			addVersion(openSeed(seed))
 		} else { // it only has the same size, and the source must not learn about unrelated files
-			add(seed.open())
+			add(openSeed(seed))
 		}
 	}
 	return s.files, err
+}
+
+func openSeed(seed seedFile) (Copy, int64, error) {
+	f, info, err := seed.open()
+	if err != nil {
+		return nil, 0, err
+	}
+	return f, info.Size(), nil
 }
 
 func (s *localGroups) close() {
@@ -126,8 +128,9 @@ func (s *localGroups) copyMissingGroups(p *partialFile, size int64, o *content.O
 
 // copyMatchingGroups fills the partial file p with chunk groups of a local file, the argument from. If p is empty and
 // the file system supports clones, p first becomes a clone of the local file.
-func (s *localGroups) copyMatchingGroups(p *partialFile, from *os.File, size int64, o *content.Outboard, have *bitfield.Bitfield) (copied int64, err error) {
-	cloned := p.fresh && have.Count() == 0 && disk.CloneFile(p.file, from)
+func (s *localGroups) copyMatchingGroups(p *partialFile, from Copy, size int64, o *content.Outboard, have *bitfield.Bitfield) (copied int64, err error) {
+	plain, isPlain := from.(*os.File)
+	cloned := isPlain && p.fresh && have.Count() == 0 && disk.CloneFile(p.file, plain)
 	if cloned {
 		p.zeroed, from = false, p.file // the clone is unaffected by later changes to the original
 	}
