@@ -124,6 +124,8 @@ type addJob struct {
 
 	isDir    bool
 	previous catalog.Record // the share to replace; its Key is 0 if there is none
+	dormant  catalog.Record // the last pin of path, if the run resumes it; otherwise its Key is 0
+	doubts   *backupDoubts  // only with dormant
 	// known has the records of path that were read just before a run that only compares. Otherwise it is nil.
 	known *catalog.PathRecords
 	// watch is the record of a watched share, or nil if the share is not watched.
@@ -168,6 +170,9 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 	}
 	a.home = home
 	if err := a.loadAndCheckPreviousShare(info); err != nil {
+		return report.Share{}, err
+	}
+	if err := a.loadDormant(); err != nil {
 		return report.Share{}, err
 	}
 
@@ -307,7 +312,7 @@ func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.Fil
 	var err error
 	switch {
 	case !a.isDir: // a single file needs no key yet, because it is recorded together with its share
-	case a.run == runRevise && a.owner.IsZero() && old.Kind == names.KindDir:
+	case a.dormant.Kind == names.KindDir, a.run == runRevise && a.owner.IsZero() && old.Kind == names.KindDir:
 		var stop func()
 		stop, err = a.recorder.beginDiff()
 		defer stop()
@@ -339,10 +344,14 @@ func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.Fil
 		s.Scope.Unlisted = true
 		s.Mirrors = nil // remove the mirrors, because they have the previous content
 	}
-	if err == nil && a.recorder.diff != nil {
-		s, err = a.publishDiff(s)
-	} else if err == nil {
+	switch {
+	case err != nil:
+	case a.recorder.diff == nil:
 		err = a.publishUnderNewKey(s)
+	case a.dormant.Key != 0:
+		err = a.publishOverDormant(s)
+	default:
+		s, err = a.publishDiff(s)
 	}
 	if err != nil {
 		a.lister.discardListings()
@@ -352,6 +361,9 @@ func (a *addJob) hashAndPublish(ctx context.Context, s report.Share, info fs.Fil
 	if a.patcher.backup != nil {
 		a.patcher.backup.KeepCopies()
 		a.adder.removeCopiesOf(old)
+	}
+	if a.dormant.Key != 0 && a.recorder.diff == nil {
+		a.adder.RemoveDormant(a.dormant) // after an error, it goes when the new record becomes dormant
 	}
 	if a.walk.hasTakenOut {
 		if err := a.adder.Catalog.RevokeVersions(old); err != nil {

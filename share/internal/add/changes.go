@@ -125,6 +125,9 @@ func (r *recorder) continueUnderNewKey() error {
 		}
 	}
 
+	if old.Stage == catalog.StageDormant {
+		return c.CheckDormant(*old)
+	}
 	now, ok, err := c.Share(old.Key)
 	if err == nil && (!ok || now.Seq != old.Seq || now.ID != old.ID) {
 		return catalog.ErrReplaced

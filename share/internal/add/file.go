@@ -58,8 +58,8 @@ type hasher struct {
 // hashSingleFile hashes the single file at hs.path. If the catalog has a record of the unchanged file, it does not open
 // the file.
 func (hs *hasher) hashSingleFile(ctx context.Context, info fs.FileInfo) (catalog.HashedFile, error) {
-	// For a settable identity, hashWithRetries also compares a part of the data.
-	if now := disk.IdentityOf(info); !now.Settable() && !hs.home.isInDataDir(now) {
+	// For a settable identity, hashWithRetries also compares a part of the data. The file of a dormant record must pass the gate.
+	if now := disk.IdentityOf(info); !now.Settable() && !hs.home.isInDataDir(now) && !hs.previousFiles.isDormant() {
 		h, ok, err := hs.previousFiles.findUnchangedRecord(hs.path, now)
 		if err != nil {
 			return catalog.HashedFile{}, err

@@ -22,6 +22,10 @@ func (a *addJob) buildParts() {
 	a.previousFiles = newPreviousFiles(a.adder.Catalog, a.previous.Key, a.known, a.watch != nil)
 	a.hasher = a.newHasher()
 	a.recorder = a.newRecorder()
+	if a.dormant.Key != 0 {
+		a.previousFiles = previousFiles{catalog: a.adder.Catalog, key: a.dormant.Key, doubts: a.doubts}
+		a.recorder.previous = &a.dormant
+	}
 	a.walk = a.newTreeWalk()
 	a.lister = a.newLister()
 }

@@ -221,7 +221,8 @@ func (g *gate) checkUnchangedFile(path string, now disk.Identity, h *catalog.Has
 		return err
 	}
 	lastsLonger := g.isDir && access.EndsLater(g.folder.Bounds.Until, *g.previous.ScopeOfCopies())
-	if lastsLonger || g.folder.Audience.Wider(g.access.PresentScope(g.previous.Share)) {
+	isFromDormant := g.previous.Key == 0
+	if isFromDormant || lastsLonger || g.folder.Audience.Wider(g.access.PresentScope(g.previous.Share)) {
 		return g.checkRestriction(path, now, h)
 	}
 	return nil

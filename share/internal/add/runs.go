@@ -34,6 +34,7 @@ const (
 	runAnew    runKind = iota // records all files under a new key
 	runCompare                // records no files, but returns catalog.ErrChanged at the first difference
 	runRevise                 // like runAnew, but records only what differs in a shared directory; see changes.go
+	runResume                 // like runAnew, but continues the dormant record of a pin's path; see dormant.go
 )
 
 // republishOrRehash shares t.path in as few runs as it can. It returns the job of the last run, and its result.
@@ -62,6 +63,8 @@ func (ad *Adder) republishOrRehash(ctx context.Context, t task) (*addJob, report
 	isByUser := t.updatedKey == 0 && t.owner.IsZero()
 	first := runCompare
 	switch {
+	case known.Share.Key == 0 && t.owner.Kind == report.OwnerPin:
+		first = runResume
 	case known.Share.Key == 0:
 		first = runAnew
 	case isByUser && known.Share.Kind == names.KindDir:
@@ -78,7 +81,8 @@ func (ad *Adder) republishOrRehash(ctx context.Context, t task) (*addJob, report
 		}
 	}
 
-	isOvertaken := isByUser && a.run == runRevise && (errors.Is(err, catalog.ErrReplaced) || errors.Is(err, catalog.ErrChanged))
+	reliesOnRecords := a.run == runResume || (isByUser && a.run == runRevise)
+	isOvertaken := reliesOnRecords && (errors.Is(err, catalog.ErrReplaced) || errors.Is(err, catalog.ErrChanged))
 	if isOvertaken || errors.Is(err, catalog.ErrOutboardGone) { // the run has relied on records that were removed in the meantime
 		s, err = begin(runAnew)
 	}

@@ -19,7 +19,8 @@ import (
 )
 
 // Each request that pins a path makes its own record of it, from which the members copy the files. This file ends these records
-// when their groups no longer need them.
+// when their groups no longer need them. The hashes of the last version stay dormant for the next
+// request, while a group has that version.
 
 const (
 	recordsSoon  = time.Second      // time between a pin and the first check of its record
@@ -88,10 +89,27 @@ func (pn *Pinner) Run(ctx context.Context) {
 			pause = min(pause+recordsSoon, recordsAgain)
 		case <-sweep:
 			pn.sweepOrigins(ctx)
+			pn.sweepDormant(ctx)
 			sweep = time.After(sweepAgain)
 		case <-ctx.Done():
 		}
 	}
+}
+
+// sweepDormant removes the hashes of the versions that no group has any more.
+func (pn *Pinner) sweepDormant(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, sweepWait)
+	defer cancel()
+
+	pn.records.SweepDormant(func(id content.ID) bool { // after an error, the next sweep tries again
+		return slices.ContainsFunc(pn.groups.Known(), func(g report.Known) bool { return pn.mayHavePin(ctx, g.ID, id) })
+	})
+}
+
+// mayHavePin is also true if the group does not answer.
+func (pn *Pinner) mayHavePin(ctx context.Context, group report.GroupID, id content.ID) bool {
+	pins, err := pn.groups.Client(group).PinsOf(ctx, []content.ID{id}, wire.ReadFresh)
+	return len(pins) > 0 || (err != nil && !pn.hasLeftGroup(group, err))
 }
 
 // listUntendedRecords returns the records of the paths that neither a request nor an owned pin looks after.
@@ -111,7 +129,7 @@ func (pn *Pinner) finishRecord(ctx context.Context, here pathRecord, hasCopies b
 	defer chans.TrySend(pn.wake, struct{}{})
 
 	if isCertainFailure(ctx, err) {
-		pn.records.End(here.owner, here.path)
+		pn.records.MakeDormant(here.owner, here.path)
 	}
 	pn.running.paths.Delete(here.owner)
 
@@ -119,7 +137,7 @@ func (pn *Pinner) finishRecord(ctx context.Context, here pathRecord, hasCopies b
 		return pn.running.has(r.Owner) || r.Owner.Group == ""
 	})
 	for ; len(finished) > 1; finished = finished[1:] { // the newest version has replaced them
-		pn.records.End(finished[0].Owner, here.path)
+		pn.records.MakeDormant(finished[0].Owner, here.path)
 	}
 
 	if hasCopies && !pn.running.hasPath(here.path) {
@@ -138,7 +156,7 @@ func (pn *Pinner) endUnneededRecords(ctx context.Context, records []share.Share)
 		records = pn.leaveOutNeeded(ctx, g.ID, records)
 	}
 	for _, r := range records {
-		pn.records.End(r.Owner, r.Path) // after an error, the next check tries again
+		pn.records.MakeDormant(r.Owner, r.Path) // after an error, the next check tries again
 	}
 }
 

@@ -22,6 +22,12 @@ func (pb *Publisher) PublishChanges(old, r catalog.Record, changed []catalog.Has
 	return pb.recordChanges(old, &r, changed, gone)
 }
 
+// Wake is like PublishChanges for the record r of a pin, which continues a dormant record; see catalog.Wake.
+func (pb *Publisher) Wake(dormant, r catalog.Record, changed []catalog.HashedFile, gone []string) error {
+	defer pb.NotifyChange()
+	return pb.signAndRecord(&r, func() error { return pb.Catalog.Wake(dormant, r, changed, gone) })
+}
+
 // Revise is like PublishChanges, but also announces the directory and its changed files. r has the words of old. It gets a new
 // manifest only if this peer has signed that of old.
 func (pb *Publisher) Revise(old, r catalog.Record, changed []catalog.HashedFile, gone []string) error {

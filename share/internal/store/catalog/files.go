@@ -22,9 +22,16 @@ func hasExactlyOneFile(tx *bbolt.Tx, id content.ID) bool {
 }
 
 // Has reports whether any share contains a file with this content ID, including shares that are still being
-// added or removed.
+// added or removed. Dormant records do not count.
 func (c *Catalog) Has(id content.ID) (bool, error) {
-	return queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) { return hasFile(tx, id), nil })
+	return queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) {
+		for key := range keysOfHolders(tx, id) {
+			if !isDormant(tx, key) {
+				return true, nil
+			}
+		}
+		return false, nil
+	})
 }
 
 // ErrOutboardGone is returned if the recorded outboard (hash tree) of a file was removed in the meantime,

@@ -100,6 +100,9 @@ func (c *Catalog) SharesWith(id content.ID) (Holders, error) {
 func (c *Catalog) HasShareWith(id content.ID, matches func(Record) bool) (bool, error) {
 	return queryInReadTx(c.db, func(tx *bbolt.Tx) (bool, error) {
 		for key := range keysOfHolders(tx, id) {
+			if isDormant(tx, key) {
+				continue
+			}
 			r, _, err := shares.getInTx(tx, key)
 			if err != nil || (isShareOrPin(r) && matches(r)) {
 				return err == nil, err

@@ -30,8 +30,9 @@ const (
 	stageAdding   Stage = "adding"
 	StageLive     Stage = "live"
 	stageRemoving Stage = "removing"
-	StageSynced   Stage = "synced" // no share, but the files of a synced folder; see synced.go
-	StageOwned    Stage = "owned"  // no share, but the files of an offer, a link or a pin; see owned.go
+	StageSynced   Stage = "synced"  // no share, but the files of a synced folder; see synced.go
+	StageOwned    Stage = "owned"   // no share, but the files of an offer, a link or a pin; see owned.go
+	StageDormant  Stage = "dormant" // no share, but the hashes of the last pin of a path; see dormant.go
 )
 
 type Record struct {

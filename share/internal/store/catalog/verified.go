@@ -80,8 +80,11 @@ func newRottenKey(f disk.Identity) (k rottenKey) {
 
 // Trusts reports whether a file still has the content that it had with the identity was.
 func (r Rotten) Trusts(was, now disk.Identity) bool {
-	return now.IsProof() && was.SameVersion(now) && !r[newRottenKey(now)]
+	return now.IsProof() && was.SameVersion(now) && !r.Has(now)
 }
+
+// Has reports whether the file with this identity was found damaged.
+func (r Rotten) Has(now disk.Identity) bool { return r[newRottenKey(now)] }
 
 func (c *Catalog) ListRotten() (Rotten, error) {
 	return queryInReadTx(c.db, func(tx *bbolt.Tx) (Rotten, error) {
