@@ -3,11 +3,13 @@ package share
 import (
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
 
+	"github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -174,4 +176,52 @@ func TestPinLeavesOutADormantFileThatIsRestrictedNow(t *testing.T) {
 	if got := listedPaths(t, l, recordForPin(t, l, trip, 0).ID); !slices.Equal(got, []names.Path{"plan"}) {
 		t.Errorf("the pin has %q, want only the plan", got)
 	}
+}
+
+func TestEndedPinWithdrawsAFileThatItKeptAnnounced(t *testing.T) {
+	t.Parallel()
+	net := startNetwork(t, 1)
+	helper, bob := net[0], net[1] // a bootstrap peer stores its own record only when it is asked for the key
+
+	for text, hasEnded := range map[string]bool{"monday": false, "friday": true} {
+		key := content.Root([]byte(text)).Multihash()
+		pin := recordForPin(t, helper.lib, filepath.Dir(helper.write(t, text+"/plan", []byte(text))), len(text))
+		if err := errors.Join(helper.KeepProviding(key), helper.lib.publisher.WithdrawKeys([]multihash.Multihash{key})); err != nil {
+			t.Fatal(err)
+		}
+		if hasEnded {
+			makeDormant(t, helper.lib, pin)
+		}
+
+		if providers := slices.Collect(bob.FindProviders(t.Context(), key)); (len(providers) == 0) != hasEnded {
+			t.Errorf("the pin has ended: %v, and its file has the providers %v", hasEnded, providers)
+		}
+	}
+}
+
+func TestPinWithTooManyChangesForOneTransaction(t *testing.T) {
+	t.Parallel()
+	testset.Long(t, "writes 8,100 files")
+	l := openUnsynced(t)
+	dir := sharetest.MakeFiles(t, t.TempDir(), "a", "z")
+	makeDormant(t, l, recordForPin(t, l, dir, 2))
+	pinAndCount := func(wantRead, wantFiles int) {
+		t.Helper()
+		makeDormant(t, l, recordForPin(t, l, dir, wantRead))
+		if left, _ := l.catalog.CountRecords(); left["shares"] != 1 || left["files"] != wantFiles {
+			t.Errorf("the catalog has %v, want one record with %d files", left, wantFiles)
+		}
+	}
+
+	const count = 8100
+	for i := range count {
+		sharetest.WriteFile(t, dir, fmt.Sprintf("m/%d", i), "m")
+	}
+	pinAndCount(count, count+2)
+	pinAndCount(0, count+2)
+
+	if err := os.RemoveAll(filepath.Join(dir, "m")); err != nil {
+		t.Fatal(err)
+	}
+	pinAndCount(0, 2)
 }

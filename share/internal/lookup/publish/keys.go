@@ -32,6 +32,29 @@ type Keys struct {
 
 // KeysOf returns the keys of a share, or none if it is not announced. Keys.Files has only the largest files of a directory.
 func (pb *Publisher) KeysOf(r catalog.Record) (Keys, error) {
+	pb.noteAnnouncedPin(r)
+	return pb.listKeys(r)
+}
+
+// The files of a pin are announced only if its record lasts until a round of announcements, or if it continues those of a share. Most
+// records end earlier, and withdrawing 10,000 keys takes longer than finding that their files have not changed.
+
+// noteAnnouncedPin must be called before the keys of r are announced, or kept.
+func (pb *Publisher) noteAnnouncedPin(r catalog.Record) {
+	if r.IsForPin() {
+		pb.announcedPins.Store(r.Key, true)
+	}
+}
+
+// dropUnannounced is called when r has ended. It returns those of its keys k that may have been announced.
+func (pb *Publisher) dropUnannounced(r catalog.Record, k Keys) Keys {
+	if _, isNoted := pb.announcedPins.LoadAndDelete(r.Key); r.IsForPin() && !isNoted {
+		k.Files = nil
+	}
+	return k
+}
+
+func (pb *Publisher) listKeys(r catalog.Record) (Keys, error) {
 	k, err := pb.keysWithoutDirFiles(r)
 	if err != nil || len(k.First) == 0 || r.Kind != names.KindDir {
 		return k, err

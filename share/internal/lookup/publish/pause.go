@@ -28,7 +28,10 @@ func (pb *Publisher) asAnnounced(r catalog.Record) catalog.Record {
 	return pb.Terms.Now().AsAnnounced(r)
 }
 
-func (pb *Publisher) isSwept(r catalog.Record) bool { return pb.asAnnounced(r).Swept() }
+func (pb *Publisher) isSwept(r catalog.Record) bool {
+	pb.noteAnnouncedPin(r) // the caller may keep a key of another share for its sake
+	return pb.asAnnounced(r).Swept()
+}
 
 // SetPaused pauses or resumes the shares. After a pause, they are announced in the public IPFS DHT only after another call
 // of UseIPFS.

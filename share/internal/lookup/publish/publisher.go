@@ -52,6 +52,8 @@ type Publisher struct {
 	highestSeq sync.Map     // name digest → int64; see findHighestSeq
 	revision   atomic.Int64 // see Publisher.Revision
 
+	announcedPins sync.Map // by catalog.Key; see noteAnnouncedPin
+
 	later            shareQueue    // shares that Run must announce; at most laterMax
 	toProvide        shareQueue    // shares whose keys Run must pass to package node for regular announcement
 	announcing       chan struct{} // one token for each Announce that waits for the network; capacity announceParallel

@@ -236,7 +236,7 @@ func (pb *Publisher) Retire(old catalog.Record, change func() error) (done bool,
 		if now, ok, _ := pb.Catalog.Share(old.Key); ok { // it may have been revised since the caller has read it
 			old.ID, old.Attrs = now.ID, now.Attrs
 		}
-		outdated, err = pb.KeysOf(old)
+		outdated, err = pb.listKeys(old)
 		if err != nil {
 			return false, err
 		}
@@ -250,7 +250,7 @@ func (pb *Publisher) Retire(old catalog.Record, change func() error) (done bool,
 	if old.Key == 0 {
 		return true, nil
 	}
-	return true, errors.Join(pb.stopProvidingUnneeded(outdated), pb.DropListing(old.Share))
+	return true, errors.Join(pb.stopProvidingUnneeded(pb.dropUnannounced(old, outdated)), pb.DropListing(old.Share))
 }
 
 // DropListing removes the listing and the attributes of a directory, unless another share needs them.
