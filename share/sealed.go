@@ -68,6 +68,9 @@ func (l *Library) BeginSealing(dir string, pinned content.ID) *Sealing {
 // pinned one, or was made from it and is not pinned.
 func (s *Sealing) LastKeys() (keys []byte, isPinned bool) { return s.version.LastKeys() }
 
+// IsAwaited reports whether the pinned version was made from path, and still waits on this device for the members.
+func (s *Sealing) IsAwaited(path string) bool { return s.version.IsAwaited(path) }
+
 // StartOver makes s share nothing with earlier versions.
 func (s *Sealing) StartOver() { s.version.StartOver() }
 

@@ -57,10 +57,11 @@ func (n *nextVersion) prepare(ctx context.Context) error {
 	n.sealing = n.cfg.Library.BeginSealing(s.Dir, s.Pinned.ID)
 	defer n.sealing.Close()
 	n.last = n.openLastVersion()
-	members, hasCopies, err := n.askMembers(ctx, s.Pinned.ID)
+	members, pin, err := n.askMembers(ctx, s.Pinned.ID)
 	if err != nil {
 		return err
 	}
+	hasCopies := len(pin.Copies)+len(pin.Unknown) > 0
 	n.openPinnedVersion(ctx, hasCopies)
 	n.chooseReadersAndHidden(ctx)
 	n.chooseSharedParts(ctx)
@@ -69,7 +70,8 @@ func (n *nextVersion) prepare(ctx context.Context) error {
 	request.Backup = new(n.cfg.Coord.BackupOf(n.group, s.Pin, n.options.Path))
 	n.offerChecks(request)
 
-	mayReplace := s.Pinned.ID.IsZero() || n.options.Replace || s.Pinned.ID == n.options.Renews
+	isUnfinished := !hasCopies && len(pin.Absent) == 0 && n.sealing.IsAwaited(n.options.Path) // the user continues an interrupted pin
+	mayReplace := s.Pinned.ID.IsZero() || n.options.Replace || isUnfinished
 	if n.pinned.known && (!mayReplace || !n.sealing.HasTable()) {
 		if err := n.describeResult(n.sealing.Look(ctx, request)); err != nil {
 			return err
@@ -108,16 +110,16 @@ func (n *nextVersion) openLastVersion() (v version) {
 }
 
 // askMembers finds out who has the version id, which may be zero.
-func (n *nextVersion) askMembers(ctx context.Context, id content.ID) (m share.SealingMembers, hasCopies bool, _ error) {
+func (n *nextVersion) askMembers(ctx context.Context, id content.ID) (m share.SealingMembers, p coord.Pin, _ error) {
 	if id.IsZero() {
-		return share.SealingMembers{AnyNeeds: true}, false, nil
+		return share.SealingMembers{AnyNeeds: true}, p, nil
 	}
 	cl := n.cfg.Coord.Client(n.group.ID)
 	pins, _, err := cl.PinsOf(ctx, []content.ID{id}, coord.ReadOptions{}, false)
 	if err != nil || len(pins) == 0 {
-		return share.SealingMembers{AnyNeeds: true}, false, err
+		return share.SealingMembers{AnyNeeds: true}, p, err
 	}
-	p := pins[0]
+	p = pins[0]
 
 	for member, x := range cl.Holdings(ctx, pins)[id] {
 		if online, err := peer.Decode(string(member)); err == nil {
@@ -130,7 +132,7 @@ func (n *nextVersion) askMembers(ctx context.Context, id content.ID) (m share.Se
 	if !m.HaveAll {
 		m.Online = n.addFormerHolders(ctx, m.Online)
 	}
-	return m, len(p.Copies)+len(p.Unknown) > 0, nil
+	return m, p, nil
 }
 
 // addFormerHolders adds the members that are online and have an earlier version, because that has most of the same packs.
@@ -201,7 +203,8 @@ func (n *nextVersion) chooseSharedParts(ctx context.Context) {
 		former = base.head.Readers
 	}
 
-	if !base.known || len(listRemoved(former, n.readers)) > 0 {
+	isBeforeRemoval := base.head.Made.Before(readLastVersion(n.staged.Dir).ReaderRemoved) // the user has gone back to it
+	if !base.known || isBeforeRemoval || len(listRemoved(former, n.readers)) > 0 {
 		n.sealing.StartOver()
 		return
 	}

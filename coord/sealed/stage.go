@@ -40,7 +40,6 @@ type StageOptions struct {
 	// Nil: those of the version that was sealed last.
 	Readers  []peer.ID
 	Replace  bool                 // an earlier version in the group may be replaced
-	Renews   content.ID           // without Replace: a sealed directory that may be replaced, because it can't be completed
 	Hidden   bool                 // include hidden files even if the earlier versions lack them
 	Progress func(share.Progress) // may be nil
 
@@ -129,6 +128,8 @@ type lastPinned struct {
 	ID     content.ID `json:"id"`     // ID of the plain content
 	choice
 	Later choice `json:"later,omitzero"` // after going back: that of the version that this peer has sealed last
+
+	ReaderRemoved time.Time `json:"reader_removed,omitzero"` // when this peer has last made a version for fewer readers
 }
 
 func (l lastPinned) lastChoice() choice { return l.Later.orLater(l.choice) }
@@ -210,9 +211,15 @@ func (x *Index) OpenUnchecked(ctx context.Context, p share.Indexed) (share.Index
 func (x *Index) Bound(s Staged, id content.ID) error {
 	x.Forget()
 	last := lastPinned{Pinned: id, ID: s.Head.ID, choice: choiceOf(s.Head)}
-	if before := readLastVersion(s.Dir).lastChoice(); before.Made.After(last.Made) {
-		last.Later = before
+	before := readLastVersion(s.Dir)
+	if before.lastChoice().Made.After(last.Made) {
+		last.Later = before.lastChoice()
 	}
+	last.ReaderRemoved = before.ReaderRemoved
+	if len(s.Removed) > 0 {
+		last.ReaderRemoved = last.Made
+	}
+
 	text, err := json.Marshal(last)
 	if err != nil {
 		return err

@@ -48,6 +48,49 @@ func TestLostSealedPinIsPinnedAgain(t *testing.T) {
 	}
 }
 
+// The members can't complete the version of an interrupted pin if its files have changed.
+func TestUnfinishedSealedPinContinuesWithChangedFiles(t *testing.T) {
+	testset.Long(t, "starts a group on the real clock")
+	t.Parallel()
+	o := startOffice(t)
+	_, owner := newOwner(t)
+	must(0, o.ann.sealed.SetOwner(*owner))(t)
+	path, pin := o.writePlan(t, o.ann, owner)
+
+	s := o.stage(t, path)
+	id := must(o.ann.lib.Add(t.Context(), s.Dir, share.AddOptions{Scope: share.Scope{Unlisted: true}}))(t).ID
+	must(o.ann.lib.Remove(t.Context(), s.Dir))(t)
+	o.bind(t, s.Pin, id)
+	must(0, o.ann.sealed.Bound(s, id))(t)
+
+	must(0, os.WriteFile(path, []byte("new plan"), 0o600))(t)
+	if pinned := must(pin(false, nil, func(api.Event) {}))(t); pinned.Sealed.Size != 8 || !pinned.MayGo {
+		t.Errorf("pinned %+v, %+v", pinned, pinned.Sealed)
+	}
+}
+
+func TestRefusedSealedVersionCostsTheNextOneNothing(t *testing.T) {
+	testset.Long(t, "starts a group on the real clock")
+	t.Parallel()
+	o := startOffice(t)
+	_, owner := newOwner(t)
+	dir, _ := writeTaxes(t, o.ann.dir)
+	pin := func() (*groups.Pinned, error) {
+		req := groups.PinRequest{What: dir, Path: dir, Replace: true, Sealed: &groups.SealRequest{Owner: owner}}
+		return o.client[o.ann].Pin(t.Context(), req, func(api.Event) {})
+	}
+	first := must(pin())(t)
+
+	must(0, errors.Join(os.Rename(dir, dir+".away"), os.Mkdir(dir, 0o755)))(t)
+	_, err := pin()
+	wantRefused(t, "an empty folder in place of a full one", err)
+
+	must(0, errors.Join(os.Remove(dir), os.Rename(dir+".away", dir)))(t)
+	if again := must(pin())(t); again.ID != first.ID {
+		t.Error("the same files were encrypted again")
+	}
+}
+
 // A device was interrupted, and another one has pinned newer versions since.
 func TestSealedLeftoverIsNewVersion(t *testing.T) {
 	testset.Long(t, "starts a group on the real clock")

@@ -75,7 +75,7 @@ func incompressible(size int) []byte {
 func writeTaxes(t *testing.T, in string) (dir string, files map[string][]byte) {
 	t.Helper()
 	dir = filepath.Join(in, "taxes")
-	files = map[string][]byte{"2025/return.pdf": []byte("return"), "2025/scan.tiff": incompressible(1200<<10), "empty": {}, "2025/copy.pdf": []byte("return")}
+	files = map[string][]byte{"2025/return.pdf": []byte("return"), "2025/scan.tiff": incompressible(1200 << 10), "empty": {}, "2025/copy.pdf": []byte("return")}
 	for name, data := range files {
 		path := filepath.Join(dir, filepath.FromSlash(name))
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {

@@ -121,12 +121,8 @@ func (p *sealedPinning) pinVersion(ctx context.Context) (api.Event, error) {
 	s, cl, g, req, out := p.Server, p.client, p.group, p.req, p.out
 	name := cmp.Or(string(req.named.Name), filepath.Base(req.Path))
 
-	o := sealed.StageOptions{Group: g.Name, Path: req.Path, Name: req.named.Name, Readers: req.Sealed.Readers, Replace: req.Replace, Hidden: req.Hidden, Progress: out.Progress,
-		Repetition: s.findRepetition(g, req, req.Path)}
-	if p.incomplete != nil {
-		o.Renews = p.incomplete.ID
-	}
-	staged, err := s.cfg.Sealed.Stage(ctx, o)
+	staged, err := s.cfg.Sealed.Stage(ctx, sealed.StageOptions{Group: g.Name, Path: req.Path, Name: req.named.Name, Readers: req.Sealed.Readers, Replace: req.Replace, Hidden: req.Hidden, Progress: out.Progress,
+		Repetition: s.findRepetition(g, req, req.Path)})
 	if err != nil {
 		return nil, explainSealingError(err, name)
 	}
@@ -141,6 +137,9 @@ func (p *sealedPinning) pinVersion(ctx context.Context) (api.Event, error) {
 
 	order := req.makeSealedOrder(staged, out)
 	job, err := s.pinner.BeginPin(ctx, g, order)
+	if errors.Is(err, share.ErrRefused) { // the next version must continue the pinned one
+		s.cfg.Sealed.Unstage(ctx, staged.Dir) // after an error, gc removes it
+	}
 	if err != nil {
 		return nil, explainSealedConflict(err, name)
 	}
@@ -154,7 +153,9 @@ func (p *sealedPinning) pinVersion(ctx context.Context) (api.Event, error) {
 	}
 	order.Sealed.CannotRestore = begun.Sealed.Ungranted != ""
 	out.Send(begun)
-	p.incomplete = &begun.Pinned
+	if !staged.Ready {
+		p.incomplete = &begun.Pinned
+	}
 	naming, err := s.recordForRepeats(g, req, &begun.Pinned, out)
 	if err != nil || req.isRepeated {
 		return nil, err

@@ -265,7 +265,7 @@ func (a *attempt) readFiles() error {
 			return fatal
 		}
 		switch {
-		case errors.Is(err, seal.ErrChanged):
+		case errors.Is(err, seal.ErrChanged), errors.Is(err, fs.ErrNotExist): // the next walk finds where it has gone
 			a.changed = append(a.changed, f.Path)
 		case err != nil:
 			a.leaveOut(disk.WalkEntry{Path: f.Path, Local: cmp.Or(f.LocalPath(), filepath.Base(a.Path))}, err)

@@ -7,10 +7,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node/kit/osfile"
@@ -57,7 +57,15 @@ type stage struct {
 
 type madePack struct {
 	recipe   *packs.Recipe
-	isSpoilt atomic.Bool // one of its files has changed
+	failedAt atomic.Pointer[time.Time] // nil: making it has never failed
+}
+
+// failurePause is how long a pack is refused after it could not be made. Its files have usually changed, but their disk may come back.
+const failurePause = time.Minute
+
+func (p *madePack) hasJustFailed() bool {
+	at := p.failedAt.Load()
+	return at != nil && time.Since(*at) < failurePause
 }
 
 func newStage(r *record) *stage {
@@ -137,8 +145,16 @@ func (st *Stages) End(dir string, pinned content.ID) (err error) {
 
 // Forget removes the records, with their file names and keys, of the sealed directories for which isUnpinned returns true.
 func (st *Stages) Forget(isUnpinned func(dir string) bool) (err error) {
-	for _, dir := range slices.DeleteFunc(st.listDirsWith(knownPrefix), func(dir string) bool { return !isUnpinned(dir) }) {
-		err = errors.Join(err, osfile.RemoveAll(pathBeside(dir, knownPrefix)))
+	for _, dir := range st.listDirsWith(knownPrefix) {
+		if isUnpinned(dir) {
+			err = errors.Join(err, osfile.RemoveAll(pathBeside(dir, knownPrefix)))
+		}
+	}
+	for _, dir := range st.listDirsWith(pendingPrefix) {
+		if disk.IsGone(dir) && isUnpinned(dir) { // otherwise End removes it
+			st.replace(dir, nil)
+			err = errors.Join(err, osfile.RemoveAll(pathBeside(dir, pendingPrefix)))
+		}
 	}
 	return err
 }
@@ -149,7 +165,7 @@ func (st *Stages) OpenMade(id content.ID) local.Content {
 	defer st.mu.Unlock()
 
 	for dir, s := range st.byDir {
-		if p := s.toMake[id]; p != nil && !p.isSpoilt.Load() {
+		if p := s.toMake[id]; p != nil && !p.hasJustFailed() {
 			isStaged := func() bool { return st.find(dir) == s }
 			return &madeContent{pack: p, isStaged: isStaged, maker: packs.Maker{Recipe: p.recipe, Open: s.openFile}}
 		}
@@ -165,7 +181,7 @@ func (s *stage) openFile(local string) (io.ReadSeekCloser, error) {
 
 // isSpoilt reports whether making a pack has failed. s may be nil.
 func (s *stage) isSpoilt(pack content.ID) bool {
-	return s != nil && s.toMake[pack] != nil && s.toMake[pack].isSpoilt.Load()
+	return s != nil && s.toMake[pack] != nil && s.toMake[pack].failedAt.Load() != nil
 }
 
 // madeContent is a local.Content.
@@ -176,7 +192,7 @@ type madeContent struct {
 }
 
 func (c *madeContent) Size() int64                               { return c.pack.recipe.Pack.Size }
-func (c *madeContent) Current() bool                             { return !c.pack.isSpoilt.Load() && c.isStaged() }
+func (c *madeContent) Current() bool                             { return !c.pack.hasJustFailed() && c.isStaged() }
 func (c *madeContent) Have(int64, int) ([][2]int64, int64, bool) { return nil, 0, true }
 func (c *madeContent) Close()                                    {}
 
@@ -190,6 +206,6 @@ func (c *madeContent) ReadGroup(index int64, buf *[content.GroupSize]byte) error
 	if err == nil {
 		return nil
 	}
-	c.pack.isSpoilt.Store(true)
+	c.pack.failedAt.Store(new(time.Now()))
 	return errors.Join(fetch.ErrNotHeld, err)
 }

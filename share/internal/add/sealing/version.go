@@ -78,8 +78,12 @@ func (v *Version) LastKeys() (keys []byte, isPinned bool) {
 func (v *Version) HasTable() bool  { return v.record.HasTable }
 func (v *Version) Secrets() []byte { return v.record.Ledger.Secrets.Encode() }
 
+func (v *Version) IsAwaited(path string) bool {
+	return v.isPending && v.record.ID == v.pinned && v.record.Path == path
+}
+
 func (v *Version) ShareWith(ctx context.Context, pinned report.Indexed, secrets []byte) error {
-	if v.isLoaded || !pinned.Sealed.Head.HasPacks() {
+	if len(v.record.Ledger.Packs) > 0 || !pinned.Sealed.Head.HasPacks() {
 		return nil
 	}
 	plain, err := v.stages.Open(ctx, pinned)
@@ -106,6 +110,7 @@ func (v *Version) ShareWith(ctx context.Context, pinned report.Indexed, secrets 
 	if !v.record.HasTable {
 		ledger.Secrets = v.record.Ledger.Secrets
 	}
+	v.hasNews = true
 	v.record.Ledger = ledger
 	v.record.Plain = identifyPlain(pinned.Sealed.Head)
 	return nil

@@ -325,6 +325,15 @@ func TestOnlyANewVersionRewritesMostlyDeadPacks(t *testing.T) {
 	}
 }
 
+func TestFileThatMovesDuringTheReadingStays(t *testing.T) {
+	p := newPin(t)
+	p.write("draft", []byte("letter"))
+	p.onBegin = func() { os.Rename(filepath.Join(p.folder, "draft"), filepath.Join(p.folder, "final")) }
+
+	p.seal()
+	p.mustCopy()
+}
+
 // The progress is reported after the walk, so that is when this test changes a file.
 func TestOnlyAFileThatKeepsChangingIsMarked(t *testing.T) {
 	for _, x := range []struct{ edits, marked int }{{1, 0}, {100, 1}} {
