@@ -4,7 +4,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"sync"
 
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
@@ -72,21 +71,12 @@ func (a *addJob) loadDormant() (err error) {
 // when it serves the file. No member asks again for a file that seems unchanged, so a pin can't rely on that, nor on samples.
 // It is safe for concurrent use.
 type backupDoubts struct {
-	rotten   catalog.Rotten
-	isRemote sync.Map // by device number
+	rotten catalog.Rotten
+	times  disk.TimeDoubts
 }
 
 func (d *backupDoubts) mayHideEdit(path string, now disk.Identity) bool {
-	return now.Settable() || d.rotten.Has(now) || (!now.IsProof() && d.isOnServer(path, now.Dev))
-}
-
-// isOnServer reports whether the file is on a disk that may only copy the mtime into the ctime, as Samba and rclone do.
-func (d *backupDoubts) isOnServer(path string, device uint64) bool {
-	isRemote, ok := d.isRemote.Load(device)
-	if !ok {
-		isRemote, _ = d.isRemote.LoadOrStore(device, disk.IsRemote(path))
-	}
-	return isRemote.(bool)
+	return d.rotten.Has(now) || d.times.MayHideEdit(path, now)
 }
 
 // publishOverDormant is publishDiff for a job that has compared its records with a.dormant.

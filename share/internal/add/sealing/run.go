@@ -52,6 +52,7 @@ type run struct {
 	Request
 	version *Version
 	former  []packs.File // as the ledger had them at the start
+	doubts  disk.TimeDoubts
 
 	// These fields are only set if the run seals the files.
 	writer       *packs.Writer
@@ -223,7 +224,7 @@ func (a *attempt) addFile(e disk.WalkEntry) {
 	}
 
 	was := packs.FindFile(a.earlier, e.Path)
-	isUnchanged := was != nil && was.Identity.SameVersion(f.Identity) && !f.Identity.Settable()
+	isUnchanged := was != nil && was.Identity.SameVersion(f.Identity) && !a.doubts.MayHideEdit(filepath.Join(a.Path, e.Local), f.Identity)
 	if isUnchanged && (len(was.Parts) > 0 || a.writer == nil) {
 		f.ID = was.ID
 		f.Parts = was.Parts
