@@ -11,6 +11,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/add/sealing"
 	"github.com/p2pshare/p2pshare/share/internal/lookup/reader"
 	"github.com/p2pshare/p2pshare/share/report"
+	"github.com/p2pshare/p2pshare/share/seal"
 )
 
 // SealedKeys is the name of the file with the head in a sealed directory; see package seal.
@@ -50,14 +51,15 @@ type SealingMembers struct {
 	AnyNeeds bool      // one of them is to store the next version
 }
 
-// SealingResult describes a version. Its fields are:
-//
-//	Head             without Made, Readers and Secrets
-//	Problems         the files that the version does not have as they are
-//	Entries          the listing of a directory
-//	Omitted          like the result of Library.OmittedFromShare
-//	HasOpenDatabase  a program has a database open, whose committed rows the version has
-type SealingResult = sealing.Result
+// SealingResult describes a version.
+type SealingResult struct {
+	Head     seal.Head        // without Made, Readers and Secrets
+	Problems *report.Problems // the files that the version does not have as they are
+	Entries  []Entry          // the listing of a directory
+	Omitted  []string         // like the result of Library.OmittedFromShare
+
+	HasOpenDatabase bool // a program has a database open, whose committed rows the version has
+}
 
 // BeginSealing begins a version. pinned is the ID of the sealed directory that the group has now, or zero.
 func (l *Library) BeginSealing(dir string, pinned content.ID) *Sealing {
@@ -113,7 +115,8 @@ func (s *Sealing) read(ctx context.Context, q SealingRequest, run func(context.C
 		if err != nil {
 			return SealingResult{}, err
 		}
-		return run(ctx, sealing.Request{Path: q.Path, Chosen: chosen, Backup: (*backup.Options)(q.Backup), Progress: q.Progress})
+		result, err := run(ctx, sealing.Request{Path: q.Path, Chosen: chosen, Backup: (*backup.Options)(q.Backup), Progress: q.Progress})
+		return SealingResult(result), err
 	})
 }
 

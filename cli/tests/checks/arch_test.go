@@ -37,7 +37,7 @@ var exclusiveImports = []struct{ imported, only string }{
 	{"lukechampine.com/blake3", "share/content share/content/internal/wide"},
 	{"github.com/gtank/ristretto255", "share/internal/send/cpace"},
 	{"golang.org/x/image", "share/internal/system/thumbnail"},
-	{"github.com/klauspost/compress", "share/internal/transfer/compression"},
+	{"github.com/klauspost/compress", "share/internal/transfer/compression share/internal/system/packs"},
 	{"github.com/godbus/dbus", "cli/internal/user/desktop/shell_bus.go cli/internal/user/desktop/tray_bus.go"},
 	{"github.com/tc-hib/winres", "cli/release/windows.go"},
 	{"filippo.io/age", "share/seal"},

@@ -37,11 +37,11 @@ type Request struct {
 	Progress func(report.Progress)
 }
 
-// Result describes a version. The head lacks Made, Readers and Secrets.
+// Result has the same fields as share.SealingResult, which documents them.
 type Result struct {
 	Head     seal.Head
 	Problems *report.Problems
-	Entries  []names.Entry // of a directory
+	Entries  []names.Entry
 	Omitted  []string
 
 	HasOpenDatabase bool
