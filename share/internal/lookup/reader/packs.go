@@ -10,6 +10,7 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/p2pshare/p2pshare/node"
+	"github.com/p2pshare/p2pshare/node/kit/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/store/listing"
 	"github.com/p2pshare/p2pshare/share/internal/system/packs"
@@ -52,7 +53,8 @@ type groupOfPack struct {
 }
 
 type packFile struct {
-	mu        sync.Mutex  // guards the other fields, and is held while the pack is read or downloaded
+	// turn has a token while the pack is read or downloaded. It guards the other fields. A mutex would stop virtual time.
+	turn      chan struct{}
 	entry     names.Entry // zero until it was looked up
 	isRemote  bool        // this machine does not have it intact
 	downloads int
@@ -120,8 +122,11 @@ func (p *packFiles) loadGroup(name packs.Name, span content.Span) (_ []byte, err
 	defer end(&err)
 
 	f := p.findOrAddPack(name)
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	if err := chans.Send(ctx, f.turn, struct{}{}); err != nil {
+		return nil, err
+	}
+	defer func() { <-f.turn }()
+
 	key := groupOfPack{name, span.First}
 	if group, isRecent := p.recent.Get(key); isRecent { // another goroutine has just loaded it
 		return group, nil
@@ -156,7 +161,7 @@ func (p *packFiles) findOrAddPack(name packs.Name) *packFile {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.byName[name] == nil {
-		p.byName[name] = &packFile{}
+		p.byName[name] = &packFile{turn: make(chan struct{}, 1)}
 	}
 	return p.byName[name]
 }
