@@ -205,6 +205,8 @@ func printPinEvent(con *console.Console, e api.Event) {
 		printSealed(con, e)
 	case *groups.RepeatBegun:
 		printRepeating(con, &e.Repeating)
+	case *api.Note:
+		con.PrintEventAsNote(e, e.Message)
 	case *api.Warning:
 		con.PrintEventAsWarning(e, e.Message)
 	case *groups.Copied:
