@@ -40,6 +40,7 @@ const (
 	currentWrong        FaultKind = "untrue: the current version after an unpin"
 	unpinIgnored        FaultKind = "untrue: a version is deleted"
 	pinRefused          FaultKind = "refused: a pin that fits"
+	editCostsMuch       FaultKind = "wasted: a small edit takes much room"
 	remedyMissing       FaultKind = "blocked: a pin without room names no remedy"
 
 	leakInOtherPlace  FaultKind = "leak: on another local network"
