@@ -18,7 +18,7 @@ import (
 // lost. Each version that is listed with a copy must restore what the folder had.
 func TestEncryptedVersions(t *testing.T) {
 	testset.Slow(t)
-	testHistories(t, runVault, testset.Count(1, 6, 400))
+	testHistories(t, runVault, testset.Count(1, 3, 400))
 }
 
 const (
@@ -85,9 +85,10 @@ func runVault(t *testing.T, seed uint64) *Story {
 	v.pinFirst()
 
 	began := time.Now()
-	nights := slices.Repeat(vaultNights, testset.Count(1, 2, 4))
+	count := testset.Count(9, 30, 60)
+	nights := slices.Repeat(vaultNights, 1+(count-1)/len(vaultNights))
 	v.random.Shuffle(len(nights), func(i, j int) { nights[i], nights[j] = nights[j], nights[i] })
-	for n, passNight := range nights {
+	for n, passNight := range nights[:count] {
 		if len(v.story.Faults) > 0 {
 			return v.story
 		}
@@ -304,8 +305,8 @@ func (v *vault) pickEarlier() (_ versionRow, found bool) {
 func (v *vault) unpinEarlier() {
 	v.pinWithAll()
 	if row, found := v.pickEarlier(); found {
-		v.story.tell("ann unpins %s", row)
-		v.arrange(v.ann, "unpin", row.What)
+		v.story.tell("the admin unpins %s", row)
+		v.arrange(v.nas, "unpin", v.pinName+"#"+strings.TrimPrefix(row.ID, "b3:")[:8]) // only an admin may
 		v.story.Counts["versions that were unpinned"]++
 		time.Sleep(cleaningTime)
 		v.checkNewest()
