@@ -159,9 +159,14 @@ func (l *Library) findLacking(ctx context.Context, member peer.ID, files []Entry
 		return l.engine.FindLacking(ctx, member, files)
 	}
 	return slices.DeleteFunc(slices.Clone(files), func(e Entry) bool {
-		_, isStored, _ := l.catalog.Replicas.GetStored(e.ID) // false after an error
+		f, err := l.store.Open(e.ID)
+		if err != nil {
+			return false
+		}
+		f.File.Close()
+
 		damage, err := l.catalog.Replicas.DamageOf(e.ID)
-		return isStored && len(damage) == 0 && err == nil
+		return len(damage) == 0 && err == nil
 	})
 }
 

@@ -41,7 +41,7 @@ func judgePack(f packFacts) packFate {
 		return abandonPack
 	case f.IsNewVersion && f.Live < f.Size/2 && !f.IsInFirst:
 		return abandonPack
-	case f.Members.HaveAll && (wasDelivered || f.IsPinned):
+	case f.Members.HaveAll && (wasDelivered || f.IsPinned) && !f.IsNewVersion: // a member notices a lost file when it is asked
 		return keepPack
 	case wasDelivered && !f.Members.AnyNeeds: // its holders are offline, and probably have it
 		return keepPack
