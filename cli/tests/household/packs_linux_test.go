@@ -268,8 +268,10 @@ func (v *vault) disturbPin() {
 	time.Sleep(settleTime)
 }
 
-// measureSmallEdit takes the smaller of two edits, because one may also replace a pack that is mostly dead.
-func (v *vault) measureSmallEdit() {
+func (v *vault) measureSmallEdit() { v.measureEdits(func() {}) }
+
+// measureEdits takes the smaller of two edits, because one may also replace a pack that is mostly dead.
+func (v *vault) measureEdits(beforePin func()) {
 	v.pinWithAll()
 	store := filepath.Join(pick(v.world, v.storers).getenv("P2PSHARE_HOME"), "store")
 
@@ -279,6 +281,7 @@ func (v *vault) measureSmallEdit() {
 		before := v.measureDisk(store)
 		v.writeDocument(v.pathOf("diary"), documentSize)
 		v.recordState()
+		beforePin()
 		c = v.pin()
 		growths = append(growths, v.measureDisk(store)-before)
 	}
@@ -329,13 +332,20 @@ func (v *vault) goBack() {
 	v.recordState()
 }
 
-// changeReaders adds Rita, or removes her.
+// changeReaders adds Rita, or removes her. She knows the keys of the earlier packs, so all must then be encrypted again.
 func (v *vault) changeReaders() {
 	v.switchOn(v.storers)
+	store := filepath.Join(v.storers[0].getenv("P2PSHARE_HOME"), "store")
+	before := v.measureDisk(store)
+
 	v.ritaReads = !v.ritaReads
 	v.addDocument()
 	v.recordState()
-	v.pin("--reader", v.nameReader())
+	c := v.pin("--reader", v.nameReader())
+	if growth := v.measureDisk(store) - before; !v.ritaReads && growth < mailboxSize>>20 {
+		v.story.fail(leakToOtherPeople, c, "the version without rita adds only %.2f MiB, so it has her packs", growth)
+	}
+
 	v.checkNewest()
 	v.checkReader()
 }
@@ -410,6 +420,11 @@ func (v *vault) loseMember() {
 }
 
 func (v *vault) loseRecords() {
+	v.deleteRecords()
+	v.measureEdits(v.deleteRecords)
+}
+
+func (v *vault) deleteRecords() {
 	records, err := filepath.Glob(filepath.Join(v.ann.getenv("P2PSHARE_HOME"), "sealed", "*", "known-*"))
 	v.must(err)
 	for _, path := range records {
@@ -417,7 +432,6 @@ func (v *vault) loseRecords() {
 		v.story.Counts["records that were lost"]++
 		v.must(os.Remove(path))
 	}
-	v.measureSmallEdit()
 }
 
 // loseLaptop restores the folder on a new laptop, which then goes on with the pin.

@@ -144,3 +144,16 @@ func TestFileChangesWhileTheDaemonThatMakesItsPackIsOff(t *testing.T) {
 		l.expectRestore()
 	})
 }
+
+// Nobody has looked at the only copy since the loss, and the next version would share the lost pack.
+func TestNextVersionReplacesAPackThatItsHolderHasLost(t *testing.T) {
+	tellOfFullLaptop(t, func(l *fullLaptop) {
+		l.expect(l.ann, exitDone, sealFilms)
+		store := filepath.Join(l.holder.getenv("P2PSHARE_HOME"), "store")
+		l.must(os.Remove(filepath.Join(store, takeSnapshot(store).findLargest())))
+
+		l.writeDocument(l.pathOf("note"), documentSize)
+		l.expect(l.ann, exitDone, sealFilms, "1 of 1 are verified")
+		l.expectRestore()
+	})
+}
