@@ -159,11 +159,14 @@ func (l *Library) findLacking(ctx context.Context, member peer.ID, files []Entry
 		return l.engine.FindLacking(ctx, member, files)
 	}
 	return slices.DeleteFunc(slices.Clone(files), func(e Entry) bool {
+		if ctx.Err() != nil {
+			return true
+		}
 		f, err := l.store.Open(e.ID)
 		if err != nil {
 			return false
 		}
-		f.File.Close()
+		f.Content.Close()
 
 		damage, err := l.catalog.Replicas.DamageOf(e.ID)
 		return len(damage) == 0 && err == nil

@@ -81,8 +81,7 @@ func (n *nextVersion) prepare(ctx context.Context) error {
 		return err
 	}
 
-	isWhole := members.HaveAll || !n.pinned.head.HasPacks()
-	if hasCopies && isWhole && n.mayStay(n.pinned) {
+	if hasCopies && n.mayStay(n.pinned) && !n.sealing.LacksPacks(ctx, members) {
 		return n.keepPinned()
 	}
 
@@ -125,7 +124,7 @@ func (n *nextVersion) askMembers(ctx context.Context, id content.ID) (m share.Se
 		if online, err := peer.Decode(string(member)); err == nil {
 			m.Online = append(m.Online, online)
 		}
-		isToStore := slices.Contains(p.Holders, member) || x.StandsIn || x.CanStandIn
+		isToStore := slices.Contains(p.Holders, member) || slices.Contains(p.Unproven, member) || x.StandsIn || x.CanStandIn
 		m.AnyNeeds = m.AnyNeeds || (isToStore && !replica.CannotStore(x))
 		m.HaveAll = m.HaveAll || x.Verified != 0
 	}

@@ -169,7 +169,11 @@ func (x *Index) findOtherOwnersPins(ctx context.Context, group string, pins []sh
 	if len(found) > 0 || err == nil || slices.ContainsFunc(x.selectGroups(group), func(k coord.Known) bool { return k.Follows }) {
 		return found, nil
 	}
-	return nil, report.Explainf(share.ErrNotFound, "%q is not the name of an ordinary pin, and some encrypted pins can't be opened now", share.Escape(string(name)))
+	why := "can't be opened now"
+	if errors.Is(err, seal.ErrNewVersion) {
+		why = "need a newer release: update p2pshare"
+	}
+	return nil, report.Explainf(share.ErrNotFound, "%q is not the name of an ordinary pin, and some encrypted pins %s", share.Escape(string(name)), why)
 }
 
 // ByID finds the sealed content whose plain bytes have this content ID. See share.Library.SetSealed.

@@ -149,11 +149,25 @@ func TestFileChangesWhileTheDaemonThatMakesItsPackIsOff(t *testing.T) {
 func TestNextVersionReplacesAPackThatItsHolderHasLost(t *testing.T) {
 	tellOfFullLaptop(t, func(l *fullLaptop) {
 		l.expect(l.ann, exitDone, sealFilms)
-		store := filepath.Join(l.holder.getenv("P2PSHARE_HOME"), "store")
-		l.must(os.Remove(filepath.Join(store, takeSnapshot(store).findLargest())))
+		l.losePack()
 
 		l.writeDocument(l.pathOf("note"), documentSize)
 		l.expect(l.ann, exitDone, sealFilms, "1 of 1 are verified")
 		l.expectRestore()
 	})
+}
+
+func TestUnchangedFolderReplacesAPackThatItsHolderHasLost(t *testing.T) {
+	tellOfFullLaptop(t, func(l *fullLaptop) {
+		l.expect(l.ann, exitDone, sealFilms)
+		l.losePack()
+
+		l.expect(l.ann, exitDone, sealFilms, "1 of 1 are verified")
+		l.expectRestore()
+	})
+}
+
+func (l *fullLaptop) losePack() {
+	store := filepath.Join(l.holder.getenv("P2PSHARE_HOME"), "store")
+	l.must(os.Remove(filepath.Join(store, takeSnapshot(store).findLargest())))
 }

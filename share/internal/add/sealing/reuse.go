@@ -16,7 +16,6 @@ type packFacts struct {
 
 	IsNewVersion  bool // the files have changed
 	IsUnpublished bool // the pack was made for this version
-	IsPinned      bool // the pack is known to belong to the version that the group has
 	Members       Members
 }
 
@@ -41,8 +40,6 @@ func judgePack(f packFacts) packFate {
 		return abandonPack
 	case f.IsNewVersion && f.Live < f.Size/2 && !f.IsInFirst:
 		return abandonPack
-	case f.Members.HaveAll && (wasDelivered || f.IsPinned) && !f.IsNewVersion: // a member notices a lost file when it is asked
-		return keepPack
 	case wasDelivered && !f.Members.AnyNeeds: // its holders are offline, and probably have it
 		return keepPack
 	}
@@ -65,7 +62,6 @@ func (r *run) abandonPacks(ctx context.Context, isNewVersion bool) {
 
 		f := packFacts{Pack: p, Usage: usage, IsSpoilt: r.damaged[p.ID] || served.isSpoilt(p.ID), IsNewVersion: isNewVersion, Members: r.members}
 		f.IsUnpublished = i >= r.earlierPacks
-		f.IsPinned = v.record.ID == v.pinned
 		switch judgePack(f) {
 		case abandonPack:
 			r.writer.Abandon(i)
@@ -79,7 +75,7 @@ func (r *run) abandonPacks(ctx context.Context, isNewVersion bool) {
 		}
 	}
 
-	for _, lacking := range v.stages.findLacking(ctx, r.members.Online, questions) {
+	for _, lacking := range v.stages.findLacking(ctx, r.members, questions) {
 		r.writer.Abandon(doubted[lacking.ID])
 	}
 	for _, i := range doubted {

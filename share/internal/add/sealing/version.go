@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/p2pshare/p2pshare/node/kit/osfile"
@@ -228,9 +230,23 @@ func (v *Version) findDamagedStaged(ctx context.Context) map[content.ID]bool {
 	return damaged
 }
 
-// findLacking returns the files that none of the members has intact.
-func (st *Stages) findLacking(ctx context.Context, members []peer.ID, files []names.Entry) []names.Entry {
-	for _, member := range members {
+// spotCheckMax limits the questions to members of which one says that it has everything. It may not have noticed a lost file yet, and
+// does when it is asked.
+const spotCheckMax = 10 * time.Second
+
+// findLacking returns the files that none of the members has intact. It reorders its argument.
+func (st *Stages) findLacking(ctx context.Context, m Members, files []names.Entry) []names.Entry {
+	if m.HaveAll {
+		rand.Shuffle(len(files), func(i, j int) { files[i], files[j] = files[j], files[i] })
+	}
+
+	for _, member := range m.Online {
+		ctx := ctx
+		if m.HaveAll {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(ctx, spotCheckMax)
+			defer cancel()
+		}
 		if len(files) > 0 {
 			files = st.FindLacking(ctx, member, files)
 		}
@@ -244,5 +260,5 @@ func (v *Version) LacksPacks(ctx context.Context, m Members) bool {
 		return s != nil && (p.IsStaged || (p.Making != nil && !s.isSpoilt(p.ID)))
 	})
 	files := (&packs.Ledger{Packs: elsewhere}).Entries()
-	return m.AnyNeeds && len(v.stages.findLacking(ctx, m.Online, files)) > 0
+	return m.AnyNeeds && len(v.stages.findLacking(ctx, m, files)) > 0
 }
