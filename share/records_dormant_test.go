@@ -225,3 +225,23 @@ func TestPinWithTooManyChangesForOneTransaction(t *testing.T) {
 	}
 	pinAndCount(0, 2)
 }
+
+func TestPinTakesNoDoubtedHashFromALiveRecord(t *testing.T) {
+	t.Parallel()
+	l := openUnsynced(t)
+	dir := t.TempDir()
+	sharetest.WriteFile(t, dir, "plan", "monday")
+	first := recordForPin(t, l, dir, len("monday"))
+
+	addTo(t, l, dir, AddOptions{})
+	f := catalog.File{Path: filepath.Join(dir, "plan"), Share: sharedAt(t, l, dir).Key}
+	f.FileRecord, _, _ = l.catalog.File(f.Share, f.Path)
+	f.Modified = true
+	if err := errors.Join(l.catalog.UpdateFile(f), l.adder.Remove(f.Share)); err != nil {
+		t.Fatal(err)
+	}
+
+	second := recordForPin(t, l, dir, len("monday")) // the first pin has not noticed the damage
+	makeDormant(t, l, second)
+	recordForPin(t, l, first.Path, len("monday"))
+}

@@ -125,7 +125,7 @@ type addJob struct {
 	isDir    bool
 	previous catalog.Record // the share to replace; its Key is 0 if there is none
 	dormant  catalog.Record // the last pin of path, if the run resumes it; otherwise its Key is 0
-	doubts   *backupDoubts  // only with dormant
+	doubts   *backupDoubts  // nil unless the job makes a version of a pin
 	// known has the records of path that were read just before a run that only compares. Otherwise it is nil.
 	known *catalog.PathRecords
 	// watch is the record of a watched share, or nil if the share is not watched.
@@ -172,7 +172,7 @@ func (a *addJob) readAndShare(ctx context.Context) (report.Share, error) {
 	if err := a.loadAndCheckPreviousShare(info); err != nil {
 		return report.Share{}, err
 	}
-	if err := a.loadDormant(); err != nil {
+	if err := a.loadPinRecords(); err != nil {
 		return report.Share{}, err
 	}
 

@@ -51,32 +51,32 @@ func (ad *Adder) RemoveDormant(r catalog.Record) error {
 	return ad.Remove(r.Key)
 }
 
-// loadDormant sets a.dormant and a.doubts for a run that resumes.
-func (a *addJob) loadDormant() (err error) {
-	if a.run != runResume || a.previous.Key != 0 {
+// loadPinRecords sets a.doubts for a pin, and a.dormant if its run resumes.
+func (a *addJob) loadPinRecords() error {
+	if a.owner.Kind != report.OwnerPin || a.updatedKey != 0 { // IsUnchanged makes no version, and is called often
 		return nil
-	}
-
-	a.dormant, err = a.adder.Catalog.Dormant(a.path)
-	if err != nil || a.dormant.Key == 0 {
-		return err
 	}
 
 	rotten, err := a.adder.Catalog.ListRotten()
 	a.doubts = &backupDoubts{rotten: rotten}
+	if err != nil || a.run != runResume || a.previous.Key != 0 {
+		return err
+	}
+
+	a.dormant, err = a.adder.Catalog.Dormant(a.path)
 	return err
 }
 
-// backupDoubts decides which files a pin reads although their identity is that of the dormant record. A share notices a hidden edit
+// backupDoubts decides which files a pin reads although their identity is that of a record. A share notices a hidden edit
 // when it serves the file. No member asks again for a file that seems unchanged, so a pin can't rely on that, nor on samples.
-// It is safe for concurrent use.
+// It is safe for concurrent use. nil doubts nothing.
 type backupDoubts struct {
 	rotten catalog.Rotten
 	times  disk.TimeDoubts
 }
 
 func (d *backupDoubts) mayHideEdit(path string, now disk.Identity) bool {
-	return d.rotten.Has(now) || d.times.MayHideEdit(path, now)
+	return d != nil && (d.rotten.Has(now) || d.times.MayHideEdit(path, now))
 }
 
 // publishOverDormant is publishDiff for a job that has compared its records with a.dormant.
@@ -92,9 +92,7 @@ func (a *addJob) publishOverDormant(s report.Share) error {
 		return a.publishUnderNewKey(s)
 	}
 
-	key := a.dormant.Key
-	if err := a.filter.storeMoreInherited(key); err != nil {
-		return err
-	}
-	return a.adder.Publisher.Wake(a.dormant, a.describeRecord(s, key), a.recorder.batch, slices.Sorted(maps.Keys(diff.unmatched)))
+	_, moreInherited := a.filter.splitInherited()
+	gone := slices.Sorted(maps.Keys(diff.unmatched))
+	return a.adder.Publisher.Wake(a.dormant, a.describeRecord(s, a.dormant.Key), moreInherited, a.recorder.batch, gone)
 }

@@ -59,7 +59,7 @@ type hasher struct {
 // the file.
 func (hs *hasher) hashSingleFile(ctx context.Context, info fs.FileInfo) (catalog.HashedFile, error) {
 	// For a settable identity, hashWithRetries also compares a part of the data. The file of a dormant record must pass the gate.
-	if now := disk.IdentityOf(info); !now.Settable() && !hs.home.isInDataDir(now) && !hs.previousFiles.isDormant() {
+	if now := disk.IdentityOf(info); !now.Settable() && !hs.home.isInDataDir(now) && !hs.previousFiles.isDormant {
 		h, ok, err := hs.previousFiles.findUnchangedRecord(hs.path, now)
 		if err != nil {
 			return catalog.HashedFile{}, err

@@ -63,7 +63,7 @@ func (hs *hasher) findHashInOtherRecords(ctx context.Context, path string, now d
 		source = key
 		h.Record.ID = was.ID
 	}
-	if source == 0 {
+	if source == 0 || hs.previousFiles.doubts.mayHideEdit(path, now) {
 		return h, false, nil
 	}
 	return hs.verifyRecord(ctx, source, h)

@@ -23,9 +23,10 @@ func (a *addJob) buildParts() {
 	a.hasher = a.newHasher()
 	a.recorder = a.newRecorder()
 	if a.dormant.Key != 0 {
-		a.previousFiles = previousFiles{catalog: a.adder.Catalog, key: a.dormant.Key, doubts: a.doubts}
+		a.previousFiles = previousFiles{catalog: a.adder.Catalog, key: a.dormant.Key, isDormant: true}
 		a.recorder.previous = &a.dormant
 	}
+	a.previousFiles.doubts = a.doubts
 	a.walk = a.newTreeWalk()
 	a.lister = a.newLister()
 }

@@ -15,7 +15,8 @@ type previousFiles struct {
 	key       catalog.Key // 0: there is no previous version
 	isWatched bool        // true if the new version is watched
 
-	doubts *backupDoubts // nil unless the version is a dormant record
+	isDormant bool          // true if the version is a dormant record
+	doubts    *backupDoubts // nil unless the new version is a pin
 
 	single *catalog.FileRecord // the record of a single file, if it was read together with its share; otherwise nil
 	window *recordWindow       // during a walk of all files; otherwise nil
@@ -30,8 +31,6 @@ func newPreviousFiles(c *catalog.Catalog, key catalog.Key, known *catalog.PathRe
 	return p
 }
 
-func (p *previousFiles) isDormant() bool { return p.doubts != nil }
-
 // beginReadingAhead must be called before a walk of all files, and not during one.
 func (p *previousFiles) beginReadingAhead() { p.window = &recordWindow{catalog: p.catalog, key: p.key} }
 
@@ -42,7 +41,7 @@ func (p *previousFiles) find(path string) (_ catalog.FileRecord, ok bool, _ erro
 
 // findUnchangedRecord returns the record of the file at path, if its identity is still the recorded one.
 func (p *previousFiles) findUnchangedRecord(path string, identity disk.Identity) (h catalog.HashedFile, ok bool, err error) {
-	if p.key == 0 || (p.isDormant() && p.doubts.mayHideEdit(path, identity)) {
+	if p.key == 0 || p.doubts.mayHideEdit(path, identity) {
 		return catalog.HashedFile{}, false, nil
 	}
 

@@ -23,9 +23,9 @@ func (pb *Publisher) PublishChanges(old, r catalog.Record, changed []catalog.Has
 }
 
 // Wake is like PublishChanges for the record r of a pin, which continues a dormant record; see catalog.Wake.
-func (pb *Publisher) Wake(dormant, r catalog.Record, changed []catalog.HashedFile, gone []string) error {
+func (pb *Publisher) Wake(dormant, r catalog.Record, moreInherited []catalog.Exclusion, changed []catalog.HashedFile, gone []string) error {
 	defer pb.NotifyChange()
-	return pb.signAndRecord(&r, func() error { return pb.Catalog.Wake(dormant, r, changed, gone) })
+	return pb.signAndRecord(&r, func() error { return pb.Catalog.Wake(dormant, r, moreInherited, changed, gone) })
 }
 
 // Revise is like PublishChanges, but also announces the directory and its changed files. r has the words of old. It gets a new

@@ -145,7 +145,7 @@ func checkDormant(tx *bbolt.Tx, r Record) error {
 
 // Wake makes r the record of its owner, with the key and the files of dormant. changed and gone are as for Revise. It returns
 // ErrReplaced as CheckDormant does, and also if r would not be the newest pin of its path.
-func (c *Catalog) Wake(dormant, r Record, changed []HashedFile, gone []string) error {
+func (c *Catalog) Wake(dormant, r Record, moreInherited []Exclusion, changed []HashedFile, gone []string) error {
 	c.Spellings.Add(r.Path)
 	r.Key = dormant.Key
 	r.Stage = StageOwned
@@ -160,6 +160,9 @@ func (c *Catalog) Wake(dormant, r Record, changed []HashedFile, gone []string) e
 		}
 
 		if _, err := changeFileRecords(tx, r.Key, changed, gone); err != nil {
+			return err
+		}
+		if err := replaceInherited(tx, r.Key, moreInherited); err != nil {
 			return err
 		}
 		return errors.Join(tx.Bucket(bucketDormant).Delete([]byte(r.Path)), putShare(tx, r), indexShare(tx, r))

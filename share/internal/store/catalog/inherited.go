@@ -44,13 +44,15 @@ func (c *Catalog) SetMoreInherited(key Key, all []Exclusion) error {
 		return err
 	}
 
-	return c.updateBatched(func(tx *bbolt.Tx) error {
-		err := deleteInherited(tx, key)
-		for _, e := range slices.Backward(all) {
-			err = errors.Join(err, prependInherited(tx, key, e))
-		}
-		return err
-	})
+	return c.updateBatched(func(tx *bbolt.Tx) error { return replaceInherited(tx, key, all) })
+}
+
+func replaceInherited(tx *bbolt.Tx, key Key, all []Exclusion) error {
+	err := deleteInherited(tx, key)
+	for _, e := range slices.Backward(all) {
+		err = errors.Join(err, prependInherited(tx, key, e))
+	}
+	return err
 }
 
 // AddMoreInherited adds to the result of MoreInherited. It returns ErrReplaced if the record was removed.
