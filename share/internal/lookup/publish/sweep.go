@@ -79,7 +79,7 @@ func (pb *Publisher) WithdrawModified(r catalog.Record) {
 
 	k, err := pb.KeysOf(r)
 	if err == nil {
-		if _, stored, _ := pb.Catalog.Replicas.GetStored(r.ID); stored && len(k.First) > 0 {
+		if stored, _ := pb.Catalog.Replicas.HasContent(r.ID); stored && len(k.First) > 0 {
 			k.First = k.First[:len(k.First)-1] // continue to announce the ID, because this peer still has a replica of the content
 		}
 		err = pb.Node.StopProviding(k.First...)
@@ -145,7 +145,7 @@ func (pb *Publisher) mustAnnounceKey(key multihash.Multihash) (bool, error) {
 }
 
 func (pb *Publisher) mustAnnounceContent(id content.ID) (bool, error) {
-	if _, stored, err := pb.Catalog.Replicas.GetStored(id); stored || err != nil {
+	if stored, err := pb.Catalog.Replicas.HasContent(id); stored || err != nil {
 		return stored, err
 	}
 

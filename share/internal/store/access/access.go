@@ -134,7 +134,7 @@ func (ru *Rules) ScopeFor(id content.ID, from Asker) (*report.Scope, error) {
 	if scope := combineScopes(slices.DeleteFunc(shares, not(from.Allows)), from.ScopeToTell); scope != nil {
 		return scope, nil
 	}
-	if _, stored, err := ru.Catalog.Replicas.GetStored(id); (stored && ru.MayReadReplica(id, from)) || err != nil {
+	if stored, err := ru.Catalog.Replicas.HasContent(id); (stored && ru.MayReadReplica(id, from)) || err != nil {
 		return &report.Scope{Unlisted: true}, err // this is a replica for a group; report it as unlisted, because the members know its ID
 	}
 	if t := ru.FindTransfer(id, from, from.Allows); t != nil {

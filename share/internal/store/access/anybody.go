@@ -25,7 +25,7 @@ func (ru *Rules) IsForAnybody(id content.ID, told *report.Scope) (bool, error) {
 		return true, nil
 	}
 
-	_, isReplica, err := ru.Catalog.Replicas.GetStored(id)
+	isReplica, err := ru.Catalog.Replicas.HasContent(id)
 	switch {
 	case err != nil:
 		return false, err

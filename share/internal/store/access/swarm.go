@@ -60,7 +60,7 @@ func (ru *Rules) listAudiences(id content.ID, from Asker) (keys []string, _ erro
 	for _, r := range slices.DeleteFunc(found[id].Shares, not(ru.MayDownload(from))) {
 		keys = append(keys, ru.nameAudience(id, r, from))
 	}
-	_, isStored, err := ru.Catalog.Replicas.GetStored(id)
+	isStored, err := ru.Catalog.Replicas.HasContent(id)
 	if isStored {
 		key, _ := ru.findPinSwarm(id, from)
 		keys = append(keys, key)

@@ -99,7 +99,7 @@ func (ru *Rules) hasCompleteContent(id content.ID) bool {
 	if err != nil || len(files) > 0 {
 		return true
 	}
-	_, stored, err := ru.Catalog.Replicas.GetStored(id)
+	stored, err := ru.Catalog.Replicas.HasContent(id)
 	return stored || err != nil
 }
 

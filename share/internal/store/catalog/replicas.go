@@ -92,6 +92,12 @@ func (rs Replicas) GetStored(id content.ID) (StoredRecord, bool, error) {
 	return s.StoredRecord, ok, err
 }
 
+// HasContent reports whether a replica has the content. A released one may still be stored as the base of a patch.
+func (rs Replicas) HasContent(id content.ID) (bool, error) {
+	r, _, err := rs.GetStored(id)
+	return r.Refs > 0, err
+}
+
 // AllStored yields the files in the replica store in the order of their IDs.
 func (rs Replicas) AllStored() iter.Seq2[StoredFile, error] {
 	return stored.iterateRecords(rs.db, nil, nil, false)
