@@ -14,6 +14,7 @@ import (
 	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/kit/testset"
 	"github.com/p2pshare/p2pshare/share/content"
+	"github.com/p2pshare/p2pshare/share/internal/store/access"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/report"
 	"github.com/p2pshare/p2pshare/share/tests/sharetest"
@@ -374,4 +375,83 @@ func TestSpaceOfVersionsIsWhatTheirReleaseFrees(t *testing.T) {
 			t.Errorf("releasing %d versions has freed %d bytes, but SpaceOfHeld has said %d", len(goes), freed, promised)
 		}
 	}
+}
+
+func (v *versionStory) mustBeDamaged(ids []content.ID, want ...bool) {
+	v.Helper()
+	for i, id := range ids {
+		if got := v.holder.holding(v.T)[id].Damaged; got != want[i] {
+			v.Errorf("version %d: Damaged = %v, want %v", i, got, want[i])
+		}
+	}
+}
+
+func TestReleaseRecordsTheDamageThatItCopies(t *testing.T) {
+	for name, c := range map[string]struct {
+		released int
+		at       int64
+	}{
+		"from the plain file": {3, 1 << 20},
+		"from a patch":        {2, 2000},
+	} {
+		t.Run(name, func(t *testing.T) {
+			v := beginVersionStory(t, false)
+			ids := v.pinEdits(4)
+			released := v.fileOf(ids[c.released])
+			v.must(overwrite(released, c.at))
+
+			v.release(ids[c.released])
+			if _, err := os.Lstat(released); err == nil {
+				t.Error("the released file has stayed")
+			}
+			v.mustBeDamaged(slices.Delete(slices.Clone(ids), c.released, c.released+1), true, true, c.released == 3)
+
+			for id := range v.kept {
+				_, err := v.scrub(id)
+				v.must(err)
+			}
+			v.mustBeWhole(versionSize + 15_000)
+		})
+	}
+}
+
+func TestDamageThatPreventsAPatchIsRecorded(t *testing.T) {
+	v := beginVersionStory(t, false)
+	ids := v.pinEdits(2)
+	v.must(overwrite(v.fileOf(ids[1]), 1<<20))
+
+	data := slices.Clone(v.kept[ids[1]])
+	copy(data[1<<20:], "new") // so the download does not need the damaged bytes
+	s := v.share(data)
+	o := v.sharer.from(s)
+	o.Previous, o.IsOlder = ids[0], true
+	v.holder.hold(t, s.ID, o)
+
+	v.mustBeDamaged(append(ids, s.ID), true, true, false)
+}
+
+func TestDamagedFileThatCannotBecomeAPatchIsRecorded(t *testing.T) {
+	v := beginVersionStory(t, false)
+	ids := v.pinEdits(2)
+	v.must(overwrite(v.fileOf(ids[1]), 1<<20))
+
+	newest := v.pin(slices.Concat(v.kept[ids[1]], []byte("more")))
+	v.mustBeDamaged(append(ids, newest), true, true, false)
+}
+
+func TestChainThatCannotBeRewrittenGoesWithItsLastVersion(t *testing.T) {
+	v := beginVersionStory(t, false)
+	ids := v.pinEdits(3)
+	needed := v.fileOf(ids[1])
+	away := filepath.Join(t.TempDir(), "away") // so it can't be rewritten, as on a full disk
+	v.must(os.Rename(needed, away))
+	v.release(ids[2])
+	v.release(ids[1])
+	if scope, err := v.holder.lib.access.ScopeFor(ids[2], access.Asker{}); scope != nil || err != nil {
+		t.Errorf("ScopeFor(a released version) = %v, %v, want nil", scope, err)
+	}
+
+	v.must(os.Rename(away, needed))
+	v.release(ids[0])
+	v.mustBeWhole(0)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/store/catalog"
 	"github.com/p2pshare/p2pshare/share/internal/store/replicas/patch"
+	"github.com/p2pshare/p2pshare/share/internal/system/bitfield"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/report"
 )
@@ -63,20 +64,29 @@ func (s *Store) linkVersions(ctx context.Context, older, newer content.ID, onRea
 	if isFull || isListingAt(s.storedFilePath(ours[0].ID), ours[0].Size) { // the readers of listings need plain files
 		return nil
 	}
-	return s.replaceByPatch(ctx, ours[0], theirs[len(theirs)-1], onRead)
+
+	f, base := ours[0], theirs[len(theirs)-1]
+	err = s.replaceByPatch(ctx, f, base, onRead)
+	if err != nil && !errors.Is(err, catalog.ErrChainChanged) && !errors.Is(err, report.ErrNoSpace) {
+		s.checkContent(ctx, f) // the error does not say whether it was this file, the base or the new patch
+		s.checkContent(ctx, base)
+	}
+	return err
 }
 
 func (s *Store) replaceByPatch(ctx context.Context, f, base catalog.StoredFile, onRead func(int64)) error {
-	var readers []*io.SectionReader
-	for _, at := range []catalog.StoredFile{f, base} {
-		c, err := s.openContent(at.ID)
-		if err != nil {
-			return err
-		}
-		defer c.Close()
-		readers = append(readers, io.NewSectionReader(watchedReader{ctx, c, onRead}, 0, at.Size))
+	c, err := s.openContent(f.ID)
+	if err != nil {
+		return err
 	}
-	data, baseData := readers[0], readers[1]
+	defer c.Close()
+	baseContent, err := s.openContent(base.ID)
+	if err != nil {
+		return err
+	}
+	defer baseContent.Close()
+	data := io.NewSectionReader(watchedReader{ctx, c, onRead}, 0, f.Size)
+	baseData := io.NewSectionReader(watchedReader{ctx, baseContent, onRead}, 0, base.Size)
 
 	spans, err := patch.FindSpans(ctx, data, baseData)
 	table := patch.Table{ID: f.ID, Base: base.ID, Size: f.Size, Spans: spans}
@@ -85,19 +95,37 @@ func (s *Store) replaceByPatch(ctx context.Context, f, base catalog.StoredFile, 
 	}
 
 	// If a span matched only because of damage, the repair of one version would damage the other.
+	baseContent.dropFromCache()
 	if err := verifyContent(ctx, base.ID, baseData); err != nil {
 		return err
 	}
 	return s.rewrite(table, func(to *os.File) error {
-		if err := patch.Write(ctx, to, table, data); err != nil {
-			return err
-		}
-		written, err := patch.ReadTable(to, f.ID, base.ID)
+		written, err := writeForReadBack(ctx, to, table, data, baseData)
 		if err != nil {
 			return err
 		}
-		return verifyContent(ctx, f.ID, io.NewSectionReader(patch.Open(written, to, readOnly{baseData}), 0, f.Size))
+		return verifyContent(ctx, f.ID, io.NewSectionReader(written, 0, f.Size))
 	})
+}
+
+// writeForReadBack writes the file of a table, and returns its content as the disk has it. base is not used for a plain file.
+func writeForReadBack(ctx context.Context, to *os.File, table patch.Table, data, base io.ReaderAt) (io.ReaderAt, error) {
+	if err := patch.Write(ctx, to, table, data); err != nil {
+		return nil, err
+	}
+	if err := to.Sync(); err != nil {
+		return nil, err
+	}
+	disk.DropFromCache(to)
+	if table.Base.IsZero() {
+		return to, nil
+	}
+
+	written, err := patch.ReadTable(to, table.ID, table.Base)
+	if err != nil {
+		return nil, err
+	}
+	return patch.Open(written, to, readOnly{base}), nil
 }
 
 // watchedReader reports its progress, and fails when the context has ended.
@@ -308,8 +336,34 @@ func (s *Store) removeFromChain(ctx context.Context, id content.ID) error {
 		return catalog.ErrChainChanged
 	}
 
-	table := dependent.SkipBase()
-	return s.rewrite(table, func(to *os.File) error { return patch.Write(ctx, to, table, c) })
+	return s.rewriteDespiteDamage(ctx, dependent.SkipBase(), c)
+}
+
+// rewriteDespiteDamage also copies damaged data, so that damage never keeps space in use. It records the damage after the
+// rewrite, because a scrub may have repaired the former files meanwhile.
+func (s *Store) rewriteDespiteDamage(ctx context.Context, table patch.Table, data io.ReaderAt) error {
+	var base io.ReaderAt
+	if !table.Base.IsZero() {
+		c, err := s.openContent(table.Base)
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		base = c
+	}
+
+	var good *bitfield.Bitfield
+	err := s.rewrite(table, func(to *os.File) error {
+		written, err := writeForReadBack(ctx, to, table, data, base)
+		if err == nil {
+			good, err = s.verifyGroups(ctx, table.ID, table.Size, written)
+		}
+		return err
+	})
+	if good != nil {
+		s.recordDamageInChain(table.ID, good)
+	}
+	return err
 }
 
 func (s *Store) removeUnused(id content.ID) error {

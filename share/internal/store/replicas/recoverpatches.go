@@ -88,6 +88,9 @@ func (r *patchRecovery) recoverPatch(ctx context.Context, name catalog.StoredNam
 		}
 	}
 	if err != nil {
+		if !s.isOnDisk(id) { // it may be recorded as a plain file that was never written
+			s.recordDamage(id, 0, err)
+		}
 		return err
 	}
 	return errors.Join(s.Catalog.Replicas.ClearDamage(id), s.deleteReplacedFiles())

@@ -329,12 +329,15 @@ func (s *Store) moveIntoStore(files []catalog.HashedFile, seeding *fetch.Seeding
 	dirs := map[string]bool{}
 	for _, f := range files {
 		to := s.storedFilePath(f.Record.ID)
-		if f.Path == to {
-			continue // verifyUnrecordedFile has found it
-		}
 		_, there, err := s.Catalog.Replicas.GetStored(f.Record.ID)
 		if err != nil {
 			return err
+		}
+		if f.Path == to { // verifyUnrecordedFile has found it
+			if _, err := os.Lstat(to); err != nil && !there {
+				return err // it was a released file, and has been deleted meanwhile
+			}
+			continue
 		}
 		if there {
 			if err := os.Remove(f.Path); err != nil {

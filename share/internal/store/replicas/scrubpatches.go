@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 
@@ -77,6 +78,60 @@ func (s *scrubRun) fetchWhole(ctx context.Context, p catalog.Part, o *content.Ou
 		return fmt.Errorf("read back %s: %w", to.Name(), err)
 	}
 	return nil
+}
+
+// checkContent reads a content and records its damage, unless ctx ends.
+func (s *Store) checkContent(ctx context.Context, f catalog.StoredFile) {
+	if ctx.Err() != nil {
+		return
+	}
+	c, err := s.openContent(f.ID)
+	if _, isUnusable := errors.AsType[*unusableError](err); isUnusable {
+		s.recordDamage(f.ID, 0, err)
+	}
+	if err != nil {
+		return
+	}
+	defer c.Close()
+
+	c.dropFromCache()
+	if good, err := s.verifyGroups(ctx, f.ID, f.Size, c); err == nil {
+		s.recordDamageInChain(f.ID, good)
+	}
+}
+
+// verifyGroups returns the chunk groups of data that can be read and are those of the content.
+func (s *Store) verifyGroups(ctx context.Context, id content.ID, size int64, data io.ReaderAt) (*bitfield.Bitfield, error) {
+	check := s.Catalog.NewGroupCheck(id, size)
+	buf := disk.GroupBuffers.Get().(*[content.GroupSize]byte)
+	defer disk.GroupBuffers.Put(buf)
+
+	good := bitfield.New(content.GroupCount(size))
+	for i := range good.Len() {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		if disk.ReadGroup(data, size, i, buf) != nil {
+			continue
+		}
+
+		isRight, err := check.Matches(i, buf[:content.GroupLen(size, i)])
+		if err != nil && !errors.Is(err, catalog.ErrNoOutboard) {
+			return nil, err
+		}
+		if isRight {
+			good.Set(i)
+		}
+	}
+	return good, nil
+}
+
+// recordDamageInChain marks a content that has chunk groups outside of good, and the versions that share them.
+func (s *Store) recordDamageInChain(id content.ID, good *bitfield.Bitfield) {
+	if first := good.NextClear(0); first < good.Len() {
+		s.recordDamage(id, first, ErrDamaged)
+		s.checkOtherVersions(id, good)
+	}
 }
 
 // checkOtherVersions reads the data that the other contents of a chain share with damaged chunk groups. So they do not count as
