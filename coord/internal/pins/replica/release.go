@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"maps"
@@ -132,7 +133,9 @@ func (r *Releaser) deleteUnneededReplicas(ctx context.Context, view View, ids []
 
 	r.room.clearSpare()
 	awaiting := map[content.ID]bool{}
-	for _, id := range ids {
+	// The oldest versions go first, because the store writes a whole file to free a version that an older one needs.
+	byAge := func(a, b content.ID) int { return cmp.Compare(fates[a].binding.Index, fates[b].binding.Index) }
+	for _, id := range slices.SortedStableFunc(slices.Values(ids), byAge) {
 		if ctx.Err() != nil {
 			return
 		}
