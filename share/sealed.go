@@ -49,6 +49,9 @@ type SealingMembers struct {
 	HaveAll  bool      // a member that is online has a complete and intact replica
 	Online   []peer.ID // the members that are online and may have some of it, including this peer
 	AnyNeeds bool      // one of them is to store the next version
+
+	// IsFirstDeleted reports whether a person has deleted the first version, whose packs then have no claim to stay. It may be nil.
+	IsFirstDeleted func() bool
 }
 
 // SealingResult describes a version.

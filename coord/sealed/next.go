@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -119,6 +120,10 @@ func (n *nextVersion) askMembers(ctx context.Context, id content.ID) (m share.Se
 		return share.SealingMembers{AnyNeeds: true}, p, err
 	}
 	p = pins[0]
+	m.IsFirstDeleted = sync.OnceValue(func() bool {
+		versions, _ := cl.GlanceAtVersions(ctx, n.staged.Pin) // after an error, the next version asks again
+		return versions.IsFirstDeleted
+	})
 
 	for member, x := range cl.Holdings(ctx, pins)[id] {
 		if online, err := peer.Decode(string(member)); err == nil {

@@ -155,7 +155,7 @@ func TestSealedNameMeansItsNewestCompleteVersion(t *testing.T) {
 		w.expect(nas, exitDone, "group grant "+ann.id+" admin")
 		sealed := "--replicas 1 --sealed --recovery-file words --reader " + bob.id
 		between, first := w.pinTwoVersions(ann, sealed)
-		w.expect(ann, exitDone, "pins docs", regexp.QuoteMeta(first)+".*encrypted, .* on each member")
+		w.expect(ann, exitDone, "pins docs", regexp.QuoteMeta(first)+".*encrypted, .* with the parts that it shares")
 		w.expect(ann, exitDone, "get "+first+"/a.txt -o old/")
 		w.expectText(ann, "old/a.txt", "first")
 

@@ -3,6 +3,7 @@ package household
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -163,6 +164,48 @@ func TestUnchangedFolderReplacesAPackThatItsHolderHasLost(t *testing.T) {
 		l.losePack()
 
 		l.expect(l.ann, exitDone, sealFilms, "1 of 1 are verified")
+		l.expectRestore()
+	})
+}
+
+func TestRestoreWithoutOnePackSavesTheOtherFiles(t *testing.T) {
+	tellOfFullLaptop(t, func(l *fullLaptop) {
+		l.expect(l.ann, exitDone, sealFilms)
+		for _, name := range []string{"letter", "note"} {
+			l.writeDocument(l.pathOf(name), 100<<10)
+		}
+		l.expect(l.ann, exitDone, sealFilms)
+		l.losePack()
+
+		l.expect(l.ann, exitPartial, "get @office/films -o back", "no member that is online has this part intact")
+		for _, name := range []string{"letter", "note"} {
+			_, err := os.Stat(filepath.Join(l.ann.dir, "back", name))
+			l.must(err)
+		}
+	})
+}
+
+func TestDeletedFirstVersionFreesItsPacks(t *testing.T) {
+	testset.Long(t, "takes much processor time")
+	tellStory(t, func(w *world) {
+		l := w.addFullLaptop("nas")
+		store := filepath.Join(l.holder.getenv("P2PSHARE_HOME"), "store")
+		pin := func() (version string) {
+			return regexp.MustCompile(`pinned +films/ +(?:b3:)?(\w{8})`).FindStringSubmatch(w.expect(l.ann, exitDone, sealFilms))[1]
+		}
+		first := pin()
+		for _, name := range []string{"a", "b", "c"} {
+			l.must(os.Remove(l.pathOf(name)))
+		}
+		second := pin()
+
+		w.expect(l.ann, exitDone, "unpin --now films#"+first)
+		l.writeDocument(l.pathOf("note"), documentSize)
+		pin()
+		w.expect(l.ann, exitDone, "unpin --now films#"+second)
+		if size := w.measureDisk(store); size > 8 {
+			t.Errorf("the NAS has %.1f MiB for a film of 5", size)
+		}
 		l.expectRestore()
 	})
 }

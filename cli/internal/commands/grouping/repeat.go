@@ -62,9 +62,6 @@ func printRepeating(con *console.Console, r *groups.Repeating) {
 	}
 
 	con.PrintInfo("repeat  %s every %s, on any network; --every never ends that", share.Escape(r.Path), formatEvery(r.Every))
-	if r.Sealed {
-		con.PrintNote("each encrypted version takes its whole size on each member with a copy")
-	}
 	if !service.FindAutostart(con.IO.Env, con.Home).IsEnabled() {
 		con.PrintNote("only a running daemon repeats it, and no service starts one after a reboot; p2pshare service install does")
 	}

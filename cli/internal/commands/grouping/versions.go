@@ -141,7 +141,7 @@ func versionRow(v groups.PinVersion, names memberNames) []string {
 	}
 	facts = append(facts, human.Gaps(v.Gaps, gapsShown)...)
 	if v.Sealed != nil {
-		facts = append(facts, "encrypted, "+human.Size(v.Size)+" on each member")
+		facts = append(facts, "encrypted, "+human.Size(v.Size)+" with the parts that it shares")
 	}
 	if v.Leaving {
 		facts = append(facts, "unpinned, so it goes within a day")

@@ -101,8 +101,8 @@ func (s *Server) sealAndPin(ctx context.Context, c *coord.Coord, req PinRequest,
 	return nil, fault.Errorf(fault.Failed, "%s keeps changing, so the members can't copy it", share.Escape(req.Path)).WithHint("close the program that writes it, and pin it again with --replace")
 }
 
-// sealingsMax limits the versions of one request. The second one usually keeps the changed files on the disk for the members.
-const sealingsMax = 5
+// sealingsMax limits the versions of one request. Each keeps the changed parts on the disk, but in a long upload others may change.
+const sealingsMax = 20
 
 // sealedPinning is one request for a sealed pin.
 type sealedPinning struct {

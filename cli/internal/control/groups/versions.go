@@ -46,7 +46,7 @@ type PinVersion struct {
 	By     coord.Peer   `json:"by"`   // peer that pinned it
 	ID     content.ID   `json:"id"`
 	Kind   share.Kind   `json:"kind"`
-	Size   int64        `json:"size"`   // bytes; a sealed version takes that much space on each member that has a copy
+	Size   int64        `json:"size"`   // bytes; for a sealed version those of its packs, of which other versions share most
 	Copies []coord.Peer `json:"copies"` // members that are online, and have a complete replica
 	// members that are online, and have a damaged replica of this earlier version; they serve its intact files
 	Damaged []coord.Peer `json:"damaged,omitempty"`

@@ -38,13 +38,15 @@ func judgePack(f packFacts) packFate {
 		return keepPack
 	case f.IsUnpublished:
 		return abandonPack
-	case f.IsNewVersion && f.Live < f.Size/2 && !f.IsInFirst:
+	case f.IsNewVersion && f.Live < f.Size/2 && (!f.IsInFirst || f.Members.lacksFirst()):
 		return abandonPack
 	case wasDelivered && !f.Members.AnyNeeds: // its holders are offline, and probably have it
 		return keepPack
 	}
 	return askMembers
 }
+
+func (m Members) lacksFirst() bool { return m.IsFirstDeleted != nil && m.IsFirstDeleted() }
 
 // abandonPacks takes the packs out of the version that the members could not get, or that are mostly dead.
 func (r *run) abandonPacks(ctx context.Context, isNewVersion bool) {

@@ -42,6 +42,8 @@ type Members struct {
 	HaveAll  bool
 	Online   []peer.ID
 	AnyNeeds bool
+
+	IsFirstDeleted func() bool
 }
 
 // Begin begins a version in the sealed directory dir.

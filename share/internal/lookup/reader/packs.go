@@ -2,6 +2,7 @@ package reader
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -58,6 +59,7 @@ type packFile struct {
 	entry     names.Entry // zero until it was looked up
 	isRemote  bool        // this machine does not have it intact
 	downloads int
+	lost      map[int64]bool // chunk groups that no member has
 }
 
 func (op *Opener) openPackFiles(ctx context.Context, dir Resolved, o Options) (*packFiles, error) {
@@ -161,7 +163,7 @@ func (p *packFiles) findOrAddPack(name packs.Name) *packFile {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.byName[name] == nil {
-		p.byName[name] = &packFile{turn: make(chan struct{}, 1)}
+		p.byName[name] = &packFile{lost: map[int64]bool{}, turn: make(chan struct{}, 1)}
 	}
 	return p.byName[name]
 }
@@ -187,16 +189,35 @@ func (p *packFiles) readRemoteGroup(ctx context.Context, f *packFile, span conte
 	}
 
 	for e.readGroup(span.First, buf) == nil { // a small cache may have dropped it again
+		if f.lost[span.First] {
+			return errLostPart
+		}
+
 		wanted := span
 		f.downloads++
 		if f.downloads == wholePackAt {
 			wanted = content.Span{Count: content.GroupCount(f.entry.Size)}
 		}
-		if err := p.download(ctx, e, f.entry.Size, wanted); err != nil {
+		missing, err := p.download(ctx, e, f.entry.Size, wanted)
+		if err != nil && !p.isLostByMembers(err) {
 			return err
+		}
+		for _, index := range missing {
+			f.lost[index] = true
 		}
 	}
 	return nil
+}
+
+// errLostPart concerns only the files with that part.
+var errLostPart = fmt.Errorf("%w: no member that is online has this part intact", seal.ErrDamaged)
+
+// isLostByMembers reports whether the error of a download means that members have answered, but lack the data.
+func (p *packFiles) isLostByMembers(err error) bool {
+	live, _, _ := p.openSources().Current()
+	isMember := func(s fetch.Source) bool { return s.Peer() != p.opener.Node.ID() }
+	_, isHolder, _ := p.opener.Replica(p.dir.ID) // false after an error
+	return errors.Is(err, report.ErrNotFound) && (isHolder || slices.ContainsFunc(live, isMember))
 }
 
 func (e *cacheEntry) hasOtherSize(size int64) bool {
@@ -205,13 +226,13 @@ func (e *cacheEntry) hasOtherSize(size int64) bool {
 	return e.live != nil && e.live.Size() != size
 }
 
-// download puts a span of a pack into the cache.
-func (p *packFiles) download(ctx context.Context, e *cacheEntry, size int64, span content.Span) error {
+// download puts a span of a pack into the cache. With an error, it returns the chunk groups that have not arrived.
+func (p *packFiles) download(ctx context.Context, e *cacheEntry, size int64, span content.Span) (missing []int64, _ error) {
 	select {
 	case p.slots <- struct{}{}:
 		defer func() { <-p.slots }()
 	case <-ctx.Done():
-		return context.Cause(ctx)
+		return nil, context.Cause(ctx)
 	}
 
 	ctx, end := context.WithCancelCause(ctx)
@@ -221,22 +242,26 @@ func (p *packFiles) download(ctx context.Context, e *cacheEntry, size int64, spa
 	})
 	defer stalled.Stop()
 
-	sink := &spanSink{cacheEntry: e, span: span, onGroup: func() { stalled.Reset(p.stall) }, onEnd: func() { end(errIdle) }}
+	sink := &spanSink{cacheEntry: e, onGroup: func() { stalled.Reset(p.stall) }, onEnd: func() { end(errIdle) }}
+	for i := span.First; i < span.End(); i++ {
+		sink.missing = append(sink.missing, i)
+	}
+
 	sources := p.openSources()
 	f := &fetch.Fetch{Sources: sources, Meter: sources.Meter, Dials: p.ctx, ID: e.id, Size: size, TrustsSize: true, Sink: sink, OnDemand: true}
 	f.Opened = func() {
-		sink.expect(f)
+		sink.dropMissing(f.Have.Has)
 		f.Focus([]content.Span{span})
 	}
 
 	_, err := f.Run(ctx)
 	switch cause := context.Cause(ctx); {
 	case cause == errIdle:
-		return nil
+		return nil, nil
 	case cause != nil:
-		return cause
+		return nil, cause
 	}
-	return err
+	return sink.missing, err
 }
 
 func (p *packFiles) openSources() *fetch.SourceSet {
@@ -260,25 +285,10 @@ func (p *packFiles) openSources() *fetch.SourceSet {
 // spanSink is a cache entry that reports when it has got a span.
 type spanSink struct {
 	*cacheEntry
-	span           content.Span
 	onGroup, onEnd func()
 
 	waitMu  sync.Mutex
 	missing []int64 // guarded by waitMu
-}
-
-// expect must be called when f knows which chunk groups the cache has.
-func (s *spanSink) expect(f *fetch.Fetch) {
-	s.waitMu.Lock()
-	defer s.waitMu.Unlock()
-	for i := s.span.First; i < s.span.End(); i++ {
-		if !f.Have.Has(i) {
-			s.missing = append(s.missing, i)
-		}
-	}
-	if len(s.missing) == 0 {
-		s.onEnd()
-	}
 }
 
 func (s *spanSink) Write(index int64, data []byte) error {
@@ -286,12 +296,15 @@ func (s *spanSink) Write(index int64, data []byte) error {
 		return err
 	}
 	s.onGroup()
+	s.dropMissing(func(i int64) bool { return i == index })
+	return nil
+}
 
+func (s *spanSink) dropMissing(isThere func(index int64) bool) {
 	s.waitMu.Lock()
 	defer s.waitMu.Unlock()
-	s.missing = slices.DeleteFunc(s.missing, func(i int64) bool { return i == index })
+	s.missing = slices.DeleteFunc(s.missing, isThere)
 	if len(s.missing) == 0 {
 		s.onEnd()
 	}
-	return nil
 }

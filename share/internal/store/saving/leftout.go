@@ -13,6 +13,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
+	"github.com/p2pshare/p2pshare/share/seal"
 )
 
 // ErrInTheWay means that the target exists and can't be replaced, even on request, for example because it is
@@ -75,6 +76,8 @@ func ConcernsOneFile(err error) bool {
 	case errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded):
 		return false
 	case errors.Is(err, report.ErrExists) || errors.Is(err, report.ErrRefused) || errors.Is(err, fs.ErrExist) || errors.Is(err, syscall.EFBIG):
+		return true
+	case errors.Is(err, seal.ErrDamaged):
 		return true
 	case errors.Is(err, report.ErrNoSpace) || errors.Is(err, errno.ReadOnly):
 		return false

@@ -12,6 +12,7 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/transfer/fetch"
 	"github.com/p2pshare/p2pshare/share/names"
 	"github.com/p2pshare/p2pshare/share/report"
+	"github.com/p2pshare/p2pshare/share/seal"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -108,10 +109,16 @@ func (f *filler) saveDecryptedFiles(ctx context.Context, dir *disk.OpenDir, file
 		if err == nil {
 			err = content.VerifyData(file.Entry.ID, data)
 		}
-		if err != nil {
-			return fmt.Errorf("%s: read its encrypted copy: %w", names.Escape(string(file.Entry.Path)), err)
+
+		switch {
+		case errors.Is(err, seal.ErrDamaged):
+			err = f.skipFileOrFail(file, err)
+		case err != nil:
+			err = fmt.Errorf("%s: read its encrypted copy: %w", names.Escape(string(file.Entry.Path)), err)
+		default:
+			err = f.saveSmallFileInDir(ctx, dir, file, data)
 		}
-		if err := f.saveSmallFileInDir(ctx, dir, file, data); err != nil {
+		if err != nil {
 			return err
 		}
 	}
