@@ -2,6 +2,7 @@ package coord
 
 import (
 	"context"
+	"iter"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -123,11 +124,13 @@ type PinTarget struct {
 type SealedOrder struct {
 	Path          string
 	Head          seal.Head
-	Entries       []share.Entry // the listing of a directory
-	Omitted       []string      // as in share.SealingResult
-	Seen          Expect        // log index of the name's binding before the sealing; no other version is replaced
-	LeftOut       int64         // number of files that could not be sealed
-	CannotRestore bool          // the recovery phrase may not read the group; may be set until PinJob.Complete
+	Files         iter.Seq[share.Entry] // those of this version
+	Earlier       content.ID            // a sealed directory whose files need not be read from the members
+	EarlierFiles  iter.Seq[share.Entry] // may be nil
+	Omitted       []string              // as in share.SealingResult
+	Seen          Expect                // log index of the name's binding before the sealing; no other version is replaced
+	LeftOut       int64                 // number of files that could not be sealed
+	CannotRestore bool                  // the recovery phrase may not read the group; may be set until PinJob.Complete
 
 	// Look describes Path as it is now.
 	Look func(context.Context) (share.SealingResult, error)

@@ -2,6 +2,7 @@ package share
 
 import (
 	"context"
+	"iter"
 	"os"
 	"slices"
 
@@ -58,7 +59,7 @@ type SealingMembers struct {
 type SealingResult struct {
 	Head     seal.Head        // without Made, Readers and Secrets
 	Problems *report.Problems // the files that the version does not have as they are
-	Entries  []Entry          // the listing of a directory
+	Files    iter.Seq[Entry]  // a single file has the empty path
 	Omitted  []string         // like the result of Library.OmittedFromShare
 
 	HasOpenDatabase bool // a program has a database open, whose committed rows the version has
@@ -72,6 +73,10 @@ func (l *Library) BeginSealing(dir string, pinned content.ID) *Sealing {
 // LastKeys returns the file keys of the version that s continues, or nil if this peer has not sealed it. That version is either the
 // pinned one, or was made from it and is not pinned.
 func (s *Sealing) LastKeys() (keys []byte, isPinned bool) { return s.version.LastKeys() }
+
+// ListPinnedFiles returns the files of the pinned version, or nil if this peer does not remember them. Call it before any other
+// method.
+func (s *Sealing) ListPinnedFiles() iter.Seq[Entry] { return s.version.ListPinnedFiles() }
 
 // IsAwaited reports whether the pinned version was made from path, and still waits on this device for the members.
 func (s *Sealing) IsAwaited(path string) bool { return s.version.IsAwaited(path) }

@@ -57,6 +57,7 @@ func (n *nextVersion) prepare(ctx context.Context) error {
 
 	n.sealing = n.cfg.Library.BeginSealing(s.Dir, s.Pinned.ID)
 	defer n.sealing.Close()
+	s.PinnedFiles = n.sealing.ListPinnedFiles()
 	n.last = n.openLastVersion()
 	members, pin, err := n.askMembers(ctx, s.Pinned.ID)
 	if err != nil {
@@ -247,7 +248,7 @@ func (n *nextVersion) describeResult(r share.SealingResult, err error) error {
 	n.readAt = time.Now()
 
 	n.staged.Head = r.Head
-	n.staged.Entries = r.Entries
+	n.staged.Files = r.Files
 	n.staged.Omitted = r.Omitted
 	n.staged.Problem = r.Problems.First
 	n.staged.LeftOut = r.Problems.Count

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
+	"iter"
 	"os"
 	"path/filepath"
 	"strings"
@@ -57,8 +58,9 @@ type Staged struct {
 	Removed []peer.ID       // readers of the version in the group that can't open this one
 	Problem []share.Problem // files that are missing, for example because they could not be read
 	LeftOut int64           // number of these files
-	Entries []share.Entry   // the listing of a directory
 	Omitted []string        // as in share.SealingResult
+
+	Files, PinnedFiles iter.Seq[share.Entry] // PinnedFiles is nil if this peer does not remember them
 
 	// Look describes the user's files as they are now.
 	Look func(context.Context) (share.SealingResult, error)

@@ -25,9 +25,9 @@ type sealedKind struct {
 	holders []peer.AddrInfo
 	data    reader.Resolved // the encrypted file of an Item
 
-	plain    reader.Plain                       // nil when package saving decrypts a single file of format 1
-	files    map[content.ID]reader.VersionEntry // those of a directory that may be saved
-	selected io.Reader                          // attributes for the one file that is saved from a directory; nil: there is none
+	plain    reader.Plain                        // nil when package saving decrypts a single file of format 1
+	files    map[content.ID]*reader.VersionEntry // those of a directory that may be saved
+	selected io.Reader                           // attributes for the one file that is saved from a directory; nil: there is none
 }
 
 func (s *sealedKind) ChooseScope(ctx context.Context, _ resolve.Candidate) (report.Scope, error) {
@@ -75,7 +75,10 @@ func (s *sealedKind) openPlain(ctx context.Context) (err error) {
 }
 
 func (s *sealedKind) openPlaintextFile(id content.ID, size int64) io.ReaderAt {
-	e := s.files[id]
+	var e reader.VersionEntry
+	if listed := s.files[id]; listed != nil {
+		e = *listed
+	}
 	e.Size = size
 	return s.plain.OpenFile(e)
 }
@@ -113,14 +116,14 @@ func (s *sealedKind) SaveFile(ctx context.Context, c resolve.Candidate, got *Got
 
 // FetchListing reads the whole listing unless one file is selected.
 func (s *sealedKind) FetchListing(ctx context.Context, _ content.ID, f *listing.File) (*names.Entry, error) {
-	s.files = map[content.ID]reader.VersionEntry{}
+	s.files = map[content.ID]*reader.VersionEntry{}
 	if p := s.d.options.Path; p != "" {
 		e, attrs, found, err := s.plain.FindFile(p)
 		if err != nil {
 			return nil, err
 		}
 		if found {
-			s.files[e.ID] = e
+			s.files[e.ID] = &e
 			s.selected = attrs
 			return &e.Entry, nil
 		}
@@ -130,7 +133,7 @@ func (s *sealedKind) FetchListing(ctx context.Context, _ content.ID, f *listing.
 		if err != nil {
 			return nil, err
 		}
-		s.files[e.ID] = e
+		s.files[e.ID] = &e
 	}
 
 	list := s.plain.Listing()

@@ -305,7 +305,7 @@ func (r PinRequest) makeSealedOrder(staged sealed.Staged, out *api.Stream) coord
 	order.Hidden = false
 	order.Wait = true
 	order.Sealed = &coord.SealedOrder{Path: r.Path, Head: staged.Head, Seen: coord.Expect(old.LogIndex), LeftOut: staged.LeftOut,
-		Entries: staged.Entries, Omitted: staged.Omitted, Look: staged.Look, LacksPacks: staged.LacksPacks}
+		Files: staged.Files, Earlier: old.ID, EarlierFiles: staged.PinnedFiles, Omitted: staged.Omitted, Look: staged.Look, LacksPacks: staged.LacksPacks}
 	return order
 }
 

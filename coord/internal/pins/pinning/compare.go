@@ -24,7 +24,7 @@ type version struct {
 	sources   []report.Peer // devices that have it now
 	hasCopies bool          // also true if they are offline
 
-	entries []share.Entry // its listing, if that need not be read
+	files iter.Seq[share.Entry] // nil: they must be read from its listing
 }
 
 // readBoundVersion describes the content of a binding.
@@ -72,9 +72,9 @@ func (pn *Pinner) openVersion(ctx context.Context, v version) (share.Indexed, er
 
 // readEntries yields the entries of a version. A single file has the empty path.
 func (pn *Pinner) readEntries(ctx context.Context, v version) iter.Seq2[share.Entry, error] {
-	if v.entries != nil {
+	if v.files != nil {
 		return func(yield func(share.Entry, error) bool) {
-			for _, e := range v.entries {
+			for e := range v.files {
 				if !yield(e, nil) {
 					return
 				}

@@ -190,7 +190,7 @@ func (pn *Pinner) recordAndPin(ctx context.Context, g report.Known, job *Job) er
 		new:    version{PinOptions: o},
 	}
 	if order.Sealed != nil { // the members may have some of its table, and this device the rest
-		r.new.entries = order.Sealed.Entries
+		r.new.files = order.Sealed.Files
 	}
 	defer r.polls.Wait()
 	previous, err := pn.bindName(ctx, job, r)

@@ -3,6 +3,7 @@ package pinning
 import (
 	"cmp"
 	"context"
+	"iter"
 	"time"
 
 	"github.com/p2pshare/p2pshare/coord/report"
@@ -70,7 +71,9 @@ type Target struct {
 type SealedOrder struct {
 	Path          string
 	Head          seal.Head
-	Entries       []share.Entry
+	Files         iter.Seq[share.Entry]
+	Earlier       content.ID
+	EarlierFiles  iter.Seq[share.Entry]
 	Omitted       []string
 	Seen          report.Expect
 	LeftOut       int64

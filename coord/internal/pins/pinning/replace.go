@@ -154,6 +154,10 @@ func (r *replacer) collectFacts(ctx context.Context, b report.Binding, current v
 		}
 	}
 
+	if sealed := r.order.Sealed; sealed != nil && base.ID == sealed.Earlier {
+		base.files = sealed.EarlierFiles
+	}
+
 	var files Inventory
 	f.Difference, files = pn.compareVersions(ctx, base, r.new)
 	f.IsEmptyDir = files != nil && len(files) == 0

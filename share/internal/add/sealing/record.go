@@ -5,6 +5,7 @@ import (
 	"encoding/gob"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/p2pshare/p2pshare/node/kit/osfile"
 	"github.com/p2pshare/p2pshare/share/content"
@@ -14,7 +15,8 @@ import (
 // record is what this device remembers of the version that it has sealed last. It only saves work: without it, the files are
 // read again, and the ledger comes from the table of the version in the group.
 //
-// Its file has its content ID, and then the record in the encoding of package gob. It lies beside the directory of the sealed files:
+// Its file has its content ID, the record in the encoding of package gob, and then the bulk of its ledger. It lies
+// beside the directory of the sealed files:
 //
 //	sealed-NAME/          the file keys and the staged packs, until the members have them
 //	pending-sealed-NAME   the record of that version
@@ -52,7 +54,8 @@ func loadRecord(path string) *record {
 	}
 
 	r := &record{}
-	if gob.NewDecoder(bytes.NewReader(data[sumLen:])).Decode(r) != nil || r.Version != recordVersion {
+	rest := bytes.NewBuffer(data[sumLen:])
+	if gob.NewDecoder(rest).Decode(r) != nil || r.Version != recordVersion || !r.Ledger.DecodeBulk(rest.Bytes()) {
 		return nil
 	}
 	return r
@@ -60,18 +63,23 @@ func loadRecord(path string) *record {
 
 func (r *record) save(path string) error {
 	sumLen := len(content.ID{})
-	data := bytes.NewBuffer(make([]byte, sumLen))
-	r.Version = recordVersion
-	if err := gob.NewEncoder(data).Encode(r); err != nil {
+	start := bytes.NewBuffer(make([]byte, sumLen))
+	small := *r
+	small.Version = recordVersion
+	small.Ledger.Parts = nil
+	small.Ledger.Files = nil
+	if err := gob.NewEncoder(start).Encode(small); err != nil {
 		return err
 	}
-	sum := content.Root(data.Bytes()[sumLen:])
-	copy(data.Bytes(), sum[:])
+
+	data := r.Ledger.AppendBulk(slices.Grow(start.Bytes(), r.Ledger.MeasureBulk()))
+	sum := content.Root(data[sumLen:])
+	copy(data, sum[:])
 
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
-	return osfile.WriteFile(path, data.Bytes())
+	return osfile.WriteFile(path, data)
 }
 
 // withOnlyHashes returns a record with new secrets, which knows nothing but the IDs of the files. r may be nil.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"iter"
 	"maps"
 	"os"
 	"path/filepath"
@@ -41,7 +42,7 @@ type Request struct {
 type Result struct {
 	Head     seal.Head
 	Problems *report.Problems
-	Entries  []names.Entry
+	Files    iter.Seq[names.Entry]
 	Omitted  []string
 
 	HasOpenDatabase bool
@@ -88,13 +89,23 @@ func (r *run) repeatUntilRested(ctx context.Context) (Result, error) {
 		head, err := a.readPath()
 		a.backup.Close()
 		if err == nil || len(a.changed) == 0 || try == triesMax || ctx.Err() != nil {
-			return Result{head, &a.problems, a.entries, slices.Sorted(maps.Keys(a.omitted)), r.Backup.HasOpenDatabase}, err
+			return Result{head, &a.problems, listFiles(a.files), slices.Sorted(maps.Keys(a.omitted)), r.Backup.HasOpenDatabase}, err
 		}
 
 		for _, p := range a.changed {
 			changes[p]++
 			if changes[p] == restlessAfter {
 				r.Backup.Busy = append(r.Backup.Busy, p)
+			}
+		}
+	}
+}
+
+func listFiles(files []packs.File) iter.Seq[names.Entry] {
+	return func(yield func(names.Entry) bool) {
+		for _, f := range files {
+			if !yield(names.Entry{Path: f.Path, Kind: names.KindFile, ID: f.ID, Size: f.Identity.Size}) {
+				return
 			}
 		}
 	}
@@ -154,6 +165,9 @@ func (a *attempt) readDir(info fs.FileInfo) (_ seal.Head, err error) {
 	if err != nil {
 		return seal.Head{}, err
 	}
+	walk.entries = slices.Grow(walk.entries, a.guessCount())
+	walk.attrs = slices.Grow(walk.attrs, a.guessCount())
+	a.files = slices.Grow(a.files, a.guessCount())
 	if err := a.backup.Attach(a.ctx, walk.Walker); err != nil {
 		return seal.Head{}, err
 	}
@@ -182,9 +196,12 @@ func (a *attempt) readDir(info fs.FileInfo) (_ seal.Head, err error) {
 		}
 	}
 	head.ID = hashListing(a.entries)
-	head.Original = names.Original{Attrs: content.Root(encodeAttrs(attrs)), Hidden: a.Chosen.Hidden, HasGaps: len(a.patch.Gaps) > 0}
+	head.Original = names.Original{Attrs: hashLines(attrs, disk.AppendAttrs), Hidden: a.Chosen.Hidden, HasGaps: len(a.patch.Gaps) > 0}
 	return a.finish(head, attrs)
 }
+
+// guessCount saves the copying of long lists while they grow.
+func (a *attempt) guessCount() int { return len(a.earlier) + len(a.earlier)/16 }
 
 // collectOmitted makes w record the first entries that a rule leaves out, and that are no problem.
 func (a *attempt) collectOmitted(w *disk.Walker) {

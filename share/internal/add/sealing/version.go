@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"iter"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -82,6 +83,13 @@ func (v *Version) LastKeys() (keys []byte, isPinned bool) {
 func (v *Version) HasTable() bool  { return v.record.HasTable }
 func (v *Version) Secrets() []byte { return v.record.Ledger.Secrets.Encode() }
 
+func (v *Version) ListPinnedFiles() iter.Seq[names.Entry] {
+	if !v.isLoaded || v.record.ID != v.pinned {
+		return nil
+	}
+	return listFiles(v.record.Ledger.Files)
+}
+
 func (v *Version) IsAwaited(path string) bool {
 	return v.isPending && v.record.ID == v.pinned && v.record.Path == path
 }
@@ -156,14 +164,6 @@ func (v *Version) Commit(keys []byte) error {
 		return disk.NoSpace(err)
 	}
 	return v.removeOtherFiles()
-}
-
-func hashListing(entries []names.Entry) content.ID {
-	var lines []byte
-	for _, e := range entries {
-		lines = names.AppendEntry(lines, e)
-	}
-	return content.Root(lines)
 }
 
 func (v *Version) removeOtherFiles() error {

@@ -23,7 +23,7 @@ import (
 
 const (
 	// recentGroups is how many chunk groups stay in memory. Neighboring files lie anywhere in a few packs.
-	recentGroups = 5 * packs.PackSize / content.GroupSize
+	recentGroups = 4 * packs.PackSize / content.GroupSize
 	// wholePackAt is the download that takes all the rest of a pack. Reading one file needs fewer.
 	wholePackAt = 5
 	// packDownloadsMax keeps the packs that are on their way within the smallest cache.

@@ -194,7 +194,7 @@ type ledgerReader struct {
 }
 
 func (r *ledgerReader) addFile(e Entry) error {
-	f := File{Path: e.Path, ID: e.ID}
+	f := File{Path: e.Path, ID: e.ID, Identity: disk.Identity{Size: e.Size}}
 	err := r.tree.walk(e.Link, func(l Link) error {
 		if l.Level > 0 {
 			return r.addPart(&r.Table, l)

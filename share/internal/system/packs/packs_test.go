@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -418,6 +419,26 @@ func FuzzDecodeLink(f *testing.F) {
 	})
 }
 
+func FuzzDecodeBulk(f *testing.F) {
+	h := newHistory(f)
+	h.seal(manyFiles(3), nil)
+	h.ledger.Files[1].Local = "spelled differently"
+	bulk := h.ledger.AppendBulk(nil)
+	f.Add(bulk)
+
+	again := Ledger{Packs: h.ledger.Packs}
+	isSame := again.DecodeBulk(bulk) && reflect.DeepEqual(again.Files, h.ledger.Files) && slices.Equal(again.Parts, h.ledger.Parts)
+	if !isSame || len(bulk) != h.ledger.MeasureBulk() {
+		f.Error("a ledger changes when it is stored, or has another length than was measured")
+	}
+
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if l := (Ledger{Packs: h.ledger.Packs}); l.DecodeBulk(b) {
+			l.ListRecipes()
+		}
+	})
+}
+
 func FuzzExpand(f *testing.F) {
 	f.Add(compress(newPlainBody(make([]byte, partMax))))
 	f.Add(compress(newPlainBody(make([]byte, partMax+1))))
@@ -467,4 +488,12 @@ func FuzzTree(f *testing.F) {
 			io.CopyN(io.Discard, tree.OpenFile(e.Link), 2*partMax)
 		}
 	})
+}
+
+func BenchmarkCut(b *testing.B) {
+	data := sharetest.Bytes(32<<20, "film")
+	b.SetBytes(int64(len(data)))
+	for b.Loop() {
+		listCuts(testSecrets, data)
+	}
 }

@@ -21,7 +21,7 @@ const (
 	queueMax   = 256 // parts that are being compressed, or wait for that
 	queueSize  = 8 * partMax
 	workersMax = 8 // more would wait for the goroutine that reads and encrypts
-	readSize   = 4 * partMax
+	readSize   = 3 * partMax
 )
 
 // StageFunc is offered each new pack, and reports whether it has written it to the disk. It must do so if isRequired is true.
@@ -248,6 +248,8 @@ func (w *Writer) moveOldestToPool() {
 func (w *Writer) fillPack() {
 	w.random.Shuffle(len(w.pool), func(i, j int) { w.pool[i], w.pool[j] = w.pool[j], w.pool[i] })
 
+	w.open.data = slices.Grow(w.open.data, min(w.pooled+w.pooled/4, PackSize-len(w.open.data))) // with room for the table
+
 	w.pool = slices.DeleteFunc(w.pool, func(p *newPart) bool {
 		fits := len(w.open.data)+len(p.body)+tagLen <= PackSize
 		if fits {
@@ -283,12 +285,12 @@ func (w *Writer) beginPack() {
 	}
 
 	w.ledger.Packs = append(w.ledger.Packs, pack)
-	w.open = openPack{data: slices.Grow(w.open.data, PackSize), secret: seal.NewKey()}
+	w.open = openPack{data: w.open.data, secret: seal.NewKey()}
 }
 
 func (w *Writer) endPack(size int) {
 	used := len(w.open.data)
-	data := w.open.data[:size]
+	data := slices.Grow(w.open.data, size-used)[:size]
 	fillPadding(data[used:], w.open.secret, used)
 	w.open.data = data[:0]
 
