@@ -129,11 +129,13 @@ func (s *Sealing) read(ctx context.Context, q SealingRequest, run func(context.C
 }
 
 // Remember takes the place of Commit if the files are those of the pinned version, so that the next version need not read them.
-func (s *Sealing) Remember() error { return s.version.Remember() }
+func (s *Sealing) Remember() error { return callIfOpen(s.library, s.version.Remember) }
 
 // Commit completes the directory with the result of Seal and this file keys. A record of the directory then has all packs of the
 // version, also those that are not on the disk.
-func (s *Sealing) Commit(keys []byte) error { return s.version.Commit(keys) }
+func (s *Sealing) Commit(keys []byte) error {
+	return callIfOpen(s.library, func() error { return s.version.Commit(keys) })
+}
 
 // LacksPacks reports whether a member needs a pack of the version that neither this peer nor any of the members can supply.
 func (s *Sealing) LacksPacks(ctx context.Context, m SealingMembers) bool {
@@ -144,16 +146,27 @@ func (s *Sealing) LacksPacks(ctx context.Context, m SealingMembers) bool {
 func (s *Sealing) Close() { s.version.Close() }
 
 // EndSealing removes a sealed directory. If it has the version pinned, the next one will share its parts.
-func (l *Library) EndSealing(dir string, pinned content.ID) error { return l.stages.End(dir, pinned) }
+func (l *Library) EndSealing(dir string, pinned content.ID) error {
+	return callIfOpen(l, func() error { return l.stages.End(dir, pinned) })
+}
 
 // ForgetSealings removes what this peer remembers of the sealed directories for which isUnpinned returns true.
 func (l *Library) ForgetSealings(isUnpinned func(dir string) bool) error {
-	return l.stages.Forget(isUnpinned)
+	return callIfOpen(l, func() error { return l.stages.Forget(isUnpinned) })
 }
 
 // VerifySealed downloads and decrypts a sealed content, checks its content ID and those of its files, and saves nothing. It calls
 // progress with the size of each file.
-func (l *Library) VerifySealed(ctx context.Context, e Indexed, progress func(int64)) error {
+func (l *Library) VerifySealed(ctx context.Context, e Indexed, progress func(int64)) (err error) {
+	ctx, end, err := l.life.Use(ctx)
+	if err != nil {
+		return err
+	}
+	defer end(&err)
+
+	if e.Sealed == nil {
+		return report.Explainf(ErrRefused, "it is not encrypted")
+	}
 	return l.opener.VerifySealed(ctx, e, progress)
 }
 
