@@ -18,7 +18,7 @@ export function makeRescue() {
     update(rescue) {
       element.hidden = !rescue
       const now = JSON.stringify([rescue, rescue?.start.map(who)])
-      if (rescue && now !== shown) setChildren(element, ...describeSteps(rescue))
+      if (rescue && now !== shown) setChildren(element, ...describeSteps(rescue, !!element.querySelector('details[open]')))
       shown = now
     },
   }
@@ -27,13 +27,14 @@ export function makeRescue() {
 /**
  * describeSteps folds the command, because a device that is off is normal.
  * @param {Rescue} rescue
+ * @param {boolean} open true if the user has unfolded the earlier steps
  * @returns {HTMLElement[]}
  */
-function describeSteps({ start, command, needs_key, run_on }) {
+function describeSteps({ start, command, needs_key, run_on }, open) {
   const how = [run_on ? t.recoverOn(who(run_on)) : t.recoverHere, needs_key && t.recoverKeyFile]
   return [
     h('p', {}, t.startMembers(whoAll(start))),
-    h('details', {}, h('summary', {}, t.ifLostForGood(start.length)),
+    h('details', { open }, h('summary', {}, t.ifLostForGood(start.length)),
       h('p', { class: 'warn' }, run_on ? t.recoverMakesAdmin : t.recoverRisks),
       h('p', {}, how.filter(Boolean).join(' ')),
       h('p', { class: 'mono token' }, command),
