@@ -39,11 +39,11 @@ func (w *world) addOffice() (ann, bob, eve *device) {
 const pinSealed = "pin plan.txt --sealed --recovery-file words "
 
 // The members only notice that they have lost a file when they have to prove that they have it.
-func TestSealedPinEndsWhenItIsLost(t *testing.T) {
+func TestSealedPinIsEncryptedAgainWhenItIsLost(t *testing.T) {
 	testset.Long(t, "takes much processor time")
 	tellStory(t, func(w *world) {
 		ann, bob, eve := w.addOffice()
-		w.saveFile(ann, "plan.txt", strings.Repeat("plan", 1<<20))
+		w.writeDocument(filepath.Join(ann.dir, "plan.txt"), 4<<20)
 		w.expect(ann, exitDone, pinSealed)
 		for _, d := range []*device{ann, bob, eve} {
 			replicas, err := filepath.Glob(filepath.Join(d.getenv("P2PSHARE_HOME"), "store", "??", "*"))
@@ -54,8 +54,11 @@ func TestSealedPinEndsWhenItIsLost(t *testing.T) {
 				}
 			}
 		}
-		w.expect(ann, exitNotFound, pinSealed, "the members have lost the copies of plan.txt")
-		w.expect(ann, exitDone, pinSealed, "3 of 3 are verified: they match") // the lost version was the first
+		w.expect(ann, exitDone, pinSealed, "encrypting that again", "3 of 3 are verified: they match")
+		w.expect(ann, exitDone, "get @office/plan.txt -o back")
+		if files := ann.readFiles(); string(files["back"]) != string(files["plan.txt"]) {
+			t.Error("the new version has other bytes")
+		}
 	})
 }
 
