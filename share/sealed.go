@@ -62,7 +62,7 @@ type SealingResult struct {
 	Files    iter.Seq[Entry]  // a single file has the empty path
 	Omitted  []string         // like the result of Library.OmittedFromShare
 
-	HasOpenDatabase bool // a program has a database open, whose committed rows the version has
+	HasOpenDatabase bool // a database is in use, so the version has only its committed rows
 }
 
 // BeginSealing begins a version. pinned is the ID of the sealed directory that the group has now, or zero.

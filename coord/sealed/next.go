@@ -274,7 +274,10 @@ func (n *nextVersion) mayStay(v version) bool {
 	if now.Kind == share.KindDir {
 		hasSameAttrs = was.Original.Attrs == now.Original.Attrs || was.Original.Attrs.IsZero() // as in heads of version 0.1.0
 	}
-	return v.known && was.ID == now.ID && hasSameAttrs && n.keepsChoice && slices.Equal(n.readers, was.Readers)
+
+	hasSameFiles := was.ID == now.ID && hasSameAttrs
+	hasSameReaders := n.keepsChoice && slices.Equal(n.readers, was.Readers)
+	return v.known && hasSameFiles && hasSameReaders
 }
 
 func hasSameBytes(a, b seal.Head) bool { return bytes.Equal(a.Table, b.Table) && a.Packs == b.Packs }
