@@ -115,7 +115,8 @@ func (u *update) findRestoredFiles() doubts {
 	for p := range u.state.Differing() {
 		v := u.state.Get(p)
 		isLacking := !v.ID.IsZero() && !index.IsLink(v.ID) && u.state.Here.Get(p).ID.IsZero() // not all backups keep links
-		if len(files) > 0 && isLacking && v.Time < at && p != state.FolderEntry && u.isIncluded(p, v.ID) {
+		isFromBefore := v.Time < at && p != state.FolderEntry
+		if len(files) > 0 && isLacking && isFromBefore && u.isIncluded(p, v.ID) {
 			files[p] = index.IsFile(v.ID)
 		}
 	}

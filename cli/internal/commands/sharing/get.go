@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -17,13 +16,11 @@ import (
 	"github.com/p2pshare/p2pshare/cli/internal/control"
 	"github.com/p2pshare/p2pshare/cli/internal/control/api"
 	"github.com/p2pshare/p2pshare/cli/internal/control/jobs"
-	"github.com/p2pshare/p2pshare/cli/internal/control/offers"
 	"github.com/p2pshare/p2pshare/cli/internal/fault"
 	"github.com/p2pshare/p2pshare/cli/internal/user/config"
 	"github.com/p2pshare/p2pshare/cli/internal/user/console"
 	"github.com/p2pshare/p2pshare/node/kit/osfile"
 	"github.com/p2pshare/p2pshare/share"
-	"github.com/p2pshare/p2pshare/share/content"
 )
 
 type getFlags struct {
@@ -324,58 +321,6 @@ func (f *getFlags) typedName(req jobs.GetRequest) string {
 	return cmp.Or(req.Path, req.What)
 }
 
-// takenNameAnswer is what the user wants if the target of a download is taken.
-type takenNameAnswer int
-
-const (
-	saveNothing takenNameAnswer = iota
-	keepBoth
-	replaceOld
-)
-
-// askAboutTakenName offers the path that err suggests in place of a target that is taken. It offers to replace the target only if that
-// is an untouched old version. Enter keeps both, because a name like scan.pdf may now mean another document.
-func askAboutTakenName(ctx context.Context, con *console.Console, err error) takenNameAnswer {
-	e := fault.Of(err)
-	if e == nil || e.Beside == "" || !con.IsInteractive() {
-		return saveNothing
-	}
-
-	situation := e.Message
-	choices := "[Y/n]"
-	if e.IsCopy {
-		situation += "; --delete or --force would update it"
-	}
-	if e.IsOldVersion {
-		situation = share.Escape(console.RelativePath(e.Existing)) + " is an earlier download from the same publisher, and you have not changed it"
-		choices = "[Y/n, or r to replace it]"
-	}
-
-	answer, err := con.Choose(ctx, fmt.Sprintf("%s\nSave the download as %q?", situation, console.RelativePath(e.Beside)), choices)
-	switch {
-	case err != nil:
-		return saveNothing
-	case answer == "" || console.IsYes(answer):
-		return keepBoth
-	case e.IsOldVersion && (strings.EqualFold(answer, "r") || strings.EqualFold(answer, "replace")):
-		return replaceOld
-	}
-	return saveNothing
-}
-
-// askAboutLoss returns the version whose loss of most files the user accepts, or the zero ID. Enter accepts nothing.
-func askAboutLoss(ctx context.Context, con *console.Console, err error) content.ID {
-	e := fault.Of(err)
-	if e == nil || e.LossIn.IsZero() || !con.IsInteractive() {
-		return content.ID{}
-	}
-
-	if agrees, _ := con.AskForConsent(ctx, e.Message+"\nMove them to .p2pshare-old?"); !agrees {
-		return content.ID{}
-	}
-	return e.LossIn
-}
-
 func (f *getFlags) makeRequest(cmd *cobra.Command, s *config.Settings, what string) (jobs.GetRequest, error) {
 	req := f.GetRequest
 	req.What = what
@@ -504,105 +449,4 @@ func getInBackground(ctx context.Context, con *console.Console, s *config.Settin
 		con.PrintResult(accepted, "begun  %s in the background, as transfer %s", share.Escape(accepted.What), accepted.ID)
 		return nil
 	})
-}
-
-const unsharedLine = "unshared  others can't download it from you"
-
-// printDownload prints the result of a download, and whether others can now download it from this peer.
-func printDownload(con *console.Console, s *config.Settings, req jobs.GetRequest, d *api.Done, use *connect.Session) {
-	peerServes := use.Hello().ServesShares()
-	con.PrintSaved(d, req.Stream)
-	isExact := d.ProblemCount == 0 && d.Edited.Count == 0 // otherwise the directory has another ID, and is not re-shared
-	if req.Stream || con.JSON || !isExact {
-		return
-	}
-
-	if !con.IsBrief() {
-		con.PrintInfo("verified  %s", con.FormatID(d.ID))
-	}
-	explainsOwnShare := con.IsBrief() && d.OwnShare
-	if explainsOwnShare {
-		con.PrintNote("this is your own share; to act as a second device, add --home FOLDER")
-	}
-
-	// Earlier versions of the daemon do not report what they share, so a missing d.Shared proves nothing.
-	isSurelyUnshared := !peerServes || req.NoServe || req.Path != "" || len(req.Include)+len(req.Exclude) > 0
-	switch {
-	case explainsOwnShare && (d.Already || d.Kept): // nothing more is shared than before
-	case d.Kept:
-		con.PrintInfo("kept      for you only; p2pshare add %s --drop-restrictions shares it with everybody", fault.QuoteForShell(console.RelativePath(d.Path)))
-	case d.Shared != nil && !peerServes && !req.PassOn:
-		con.PrintInfo("unshared  for now; add, daemon, bootstrap and ui would share it with %s", describePassingOn(s, req, d))
-	case d.Shared != nil && con.IsBrief():
-		con.PrintInfo("shared    with %s; --no-serve prevents that", describePassingOn(s, req, d))
-	case d.Shared != nil:
-		con.PrintInfo("shared    with %s", describePassingOn(s, req, d))
-	case con.IsBrief(): // people expect that a download is not shared
-	case isSurelyUnshared && !mayStay(use):
-		con.PrintInfo(unsharedLine)
-	}
-}
-
-// describePassingOn returns who can get a download from this peer, where, and until when.
-func describePassingOn(s *config.Settings, req jobs.GetRequest, d *api.Done) string {
-	who := "devices"
-	if req.PassOn && d.Shared.Public() {
-		who = "everybody"
-	}
-	if d.SharedNearby || d.Shared.LANOnly {
-		who += " on this network"
-	}
-	if d.Shared.ByID {
-		who += " that know its ID"
-	} else if d.Shared.ByLink {
-		who += " that have its link"
-	} else if d.Shared.Unlisted || !req.PassOn {
-		who += " that know its name or ID"
-	}
-	if d.Shared.To != "" { // the user has shared that path before
-		who = d.Shared.Who()
-	}
-
-	if !d.SharedUntil.IsZero() {
-		who += ", until " + offers.Clock(d.SharedUntil, time.Now())
-	}
-	return s.DescribeAudience(*d.Shared, who)
-}
-
-// askForSimilarName offers the similar names that err suggests for a name that was not found. It returns the one that the user
-// accepts, or "". Enter accepts none, because any device can share a file under a similar name.
-func askForSimilarName(ctx context.Context, con *console.Console, what string, err error) string {
-	if err == nil || !con.IsInteractive() {
-		return ""
-	}
-
-	intro := fmt.Sprintf("%q was not found, but this network has a similar name.\n", what)
-	for _, name := range fault.Of(err).Similar {
-		if ctx.Err() != nil {
-			break
-		}
-		if agrees, _ := con.AskForConsent(ctx, fmt.Sprintf("%sDownload %q?", intro, name)); agrees {
-			return name
-		}
-		intro = ""
-	}
-	return ""
-}
-
-// askWhichCandidate lets the user pick a candidate if err is about an ambiguous name. It returns err unchanged if there is
-// nothing to choose from. It also does so if the user can't be asked: in a pipe, with --json or with -q.
-func askWhichCandidate(ctx context.Context, con *console.Console, err error) (pick content.ID, _ error) {
-	if err == nil || !con.IsInteractive() {
-		return pick, err
-	}
-	e := fault.Of(err)
-	if e.Code != fault.Ambiguous || len(e.Candidates) == 0 {
-		return pick, err
-	}
-
-	chosen, err := con.PickCandidate(ctx, e)
-	if err != nil {
-		return pick, err
-	}
-	return chosen.ID, nil
 }
