@@ -1,6 +1,7 @@
 package offer
 
 import (
+	"net/netip"
 	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -83,11 +84,29 @@ func (s *sentOffer) findPausingGuestAt(p peer.ID) int {
 		return -1
 	}
 
-	address := s.desk.findAddress(p)
-	if r := s.guests[address]; r != nil && r.running > 0 {
-		return -1
+	for _, address := range s.desk.listAddresses(p) {
+		isTransferring := s.guests[address] != nil && s.guests[address].running > 0
+		if i := s.findPickingGuest(address); i >= 0 && !isTransferring {
+			return i
+		}
 	}
-	return s.findPickingGuest(address)
+	return -1
+}
+
+// listAddresses returns the addresses that a browser beside p may have. On this machine, p connects over loopback, and the browser
+// at the address of the link.
+func (d *Desk) listAddresses(p peer.ID) []string {
+	addresses := []string{d.findAddress(p)}
+	if connected, _ := netip.ParseAddr(addresses[0]); !connected.IsLoopback() { // an empty address is not
+		return addresses
+	}
+
+	for _, a := range d.cfg.Node.Addrs() {
+		if own, ok := node.IPOf(a); ok {
+			addresses = append(addresses, own.String())
+		}
+	}
+	return addresses
 }
 
 // moveSlotToPeer gives p the slot and the picks of the guest at its address. It returns false if there is no such guest.
