@@ -24,7 +24,7 @@ func TestPageSyncsFolder(t *testing.T) {
 	}
 	ann.write(t, 10, "notes", ".stfolder")
 	bob.write(t, 2000, "work", hostileName)
-	if err := os.Symlink("a.txt", ann.path("notes", "shortcut")); err != nil {
+	if err := os.Symlink("../a.txt", ann.path("notes", "shortcut")); err != nil {
 		t.Fatal(err)
 	}
 	choose := func(o *owner, folder string) {
@@ -39,7 +39,7 @@ func TestPageSyncsFolder(t *testing.T) {
 	code := ann.seesMatch(`^\d{4,6}(-[a-z]+){3}$`)
 	ann.sees("{} also syncs this folder. Two*")
 	ann.press("1 file is not synced")
-	ann.at("shortcut").sees("Links are not synced.")
+	ann.at("shortcut").sees("This link could lead out of the folder.")
 	ann.check("sync-code")
 
 	bob.fill("Code, link or file name", code)
