@@ -158,7 +158,8 @@ func mountThinDisk(t *testing.T, below string) string {
 	disk := t.TempDir()
 
 	runTool(t, "mkfs.ext4", "-q", "-b", "4096", "-m", "0", image, "160m")
-	runTool(t, "mount", "-o", "loop", image, disk)
+	runTool(t, "fallocate", "-l", "27m", image) // the tables and the journal: if they are refused too, ext4 becomes read-only
+	runTool(t, "mount", "-o", "loop,noinit_itable", image, disk)
 	t.Cleanup(func() { runTool(t, "umount", disk) })
 	return disk
 }
