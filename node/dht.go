@@ -61,6 +61,8 @@ func (n *Node) createDHTs(ctx context.Context) (err error) {
 		Entered:       n.addrs.signalJoined,
 		IsSimulated:   n.cfg.Machine != nil,
 		Log:           n.log,
+
+		AddrsThroughSelf: n.listAddrsThroughSelf,
 	})
 	n.bootstrapper.dht = n.dht
 	return err

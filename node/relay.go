@@ -9,10 +9,13 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/event"
 	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/libp2p/go-libp2p/p2p/protocol/identify"
+	ma "github.com/multiformats/go-multiaddr"
 	"github.com/p2pshare/p2pshare/node/internal/reach/relay"
+	"github.com/p2pshare/p2pshare/node/internal/self/netaddr"
 	"github.com/p2pshare/p2pshare/node/kit/chans"
 	"github.com/p2pshare/p2pshare/node/kit/patience"
 )
@@ -39,6 +42,18 @@ type RelayConfig struct {
 func (n *Node) startRelay() {
 	r := n.quota.createRelay(n.host, n.cfg.Relay, n.cfg.metricsRegisterer())
 	n.Handle(relay.Protocol, HandlerConfig{PerPeer: relay.StreamsPerPeer, Total: n.quota.limits.connsInbound}, r.Serve)
+}
+
+// listAddrsThroughSelf returns the addresses of a peer that has a slot at this relay, for the peer of a connection.
+func (n *Node) listAddrsThroughSelf(from network.Conn, to peer.ID) (addrs []ma.Multiaddr) {
+	if n.quota.relay == nil || !n.quota.relay.HasSlot(to) {
+		return nil
+	}
+
+	for _, a := range chooseRelayAddrs(from.LocalMultiaddr(), slices.Clone(n.host.Addrs())) {
+		addrs = append(addrs, a.Encapsulate(netaddr.CircuitVia(n.host.ID())))
+	}
+	return addrs
 }
 
 func (c RelayConfig) isBlocked(p peer.ID, at netip.Addr) bool {

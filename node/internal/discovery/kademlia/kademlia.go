@@ -29,6 +29,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
+	ma "github.com/multiformats/go-multiaddr"
 	mh "github.com/multiformats/go-multihash"
 	"github.com/p2pshare/p2pshare/node/internal/self/netaddr"
 	"github.com/p2pshare/p2pshare/node/kit/lifecycle"
@@ -94,6 +95,9 @@ type Config struct {
 	// Entered is called when provider records should be announced again, because this peer has joined a DHT,
 	// or its routing table has grown.
 	Entered func()
+	// AddrsThroughSelf returns the addresses at which the peer of a connection can reach another one through this peer's relay. It
+	// may be nil.
+	AddrsThroughSelf func(from network.Conn, to peer.ID) []ma.Multiaddr
 	// IsSimulated is true on a simulated machine, which may run in virtual time.
 	IsSimulated bool
 	Log         *slog.Logger
@@ -173,6 +177,7 @@ func (r *DHT) newDualDHT() (*dual.DHT, error) {
 			r.filterAndStoreProviderAddrs(ctx, s, request)
 			r.storeOwnRecord(ctx, request)
 			r.prepareOwnAnswer(s, request)
+			r.addAddrsThroughSelf(s, request)
 		}),
 		dht.BootstrapPeersFunc(r.Entries),
 		// kad-dht would dial the members of an earlier run, although the user may have removed the bootstrap peer since.
@@ -272,6 +277,22 @@ func (r *DHT) filterAndStoreProviderAddrs(ctx context.Context, s network.Stream,
 			r.Log.Warn("keep a provider's addresses", "peer", p.ID, "err", err)
 		}
 		return
+	}
+}
+
+// throughSelfAge is how long the result of Config.AddrsThroughSelf is kept. Only the answer to one request needs it.
+const throughSelfAge = 10 * time.Second
+
+// addAddrsThroughSelf runs before a search for a peer is answered. The peer itself also sends these addresses, but libp2p drops all
+// but ten such messages from one network, and never repeats them.
+func (r *DHT) addAddrsThroughSelf(s network.Stream, request *pb.Message) {
+	if request.GetType() != pb.Message_FIND_NODE || r.AddrsThroughSelf == nil {
+		return
+	}
+
+	wanted := peer.ID(request.GetKey())
+	if addrs := r.AddrsThroughSelf(s.Conn(), wanted); len(addrs) > 0 {
+		r.Host.Peerstore().AddAddrs(wanted, addrs, throughSelfAge)
 	}
 }
 

@@ -49,6 +49,13 @@ func (s *slots) freeSlot(p peer.ID) (hadSlot bool) {
 	return ok
 }
 
+// HasSlot reports whether a peer can be reached through this relay.
+func (r *Relay) HasSlot(p peer.ID) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.slots.hasSlot(p)
+}
+
 // CountSlots returns how many peers have a slot.
 func (r *Relay) CountSlots() int {
 	r.mu.Lock()
