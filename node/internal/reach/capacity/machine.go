@@ -3,6 +3,7 @@ package capacity
 import (
 	"bufio"
 	"cmp"
+	"fmt"
 	"io/fs"
 	"os"
 	"path"
@@ -21,11 +22,22 @@ const unknownMemory = 1 << 30
 // service, and GOMEMLIMIT. It keeps its first result, because the program may then lower Go's limit.
 var Memory = sync.OnceValue(func() int64 {
 	total := cmp.Or(int64(memory.TotalMemory()), unknownMemory)
-	return min(limitByControlGroups(os.DirFS("/"), total), debug.SetMemoryLimit(-1))
+	root := os.DirFS("/")
+	return min(limitByControlGroups(root, total), limitByMeminfo(root, total), debug.SetMemoryLimit(-1))
 })
 
 // PlanForProcess returns the plan for this process.
 func PlanForProcess() Plan { return PlanFor(Memory(), countAllowedDescriptors()) }
+
+// limitByMeminfo lowers most to the memory that Linux's /proc shows. A container of Proxmox sees its limit only there.
+func limitByMeminfo(root fs.FS, most int64) int64 {
+	text, _ := fs.ReadFile(root, "proc/meminfo") // other systems have none
+	var kib int64
+	if _, err := fmt.Sscanf(string(text), "MemTotal: %d kB", &kib); err != nil || kib <= 0 {
+		return most
+	}
+	return min(most, kib<<10)
+}
 
 // limitByControlGroups lowers most to the limits of Linux's control groups. A limit may stand at any ancestor of the process's
 // group, such as a slice of systemd. In a container, the top of the tree is often the process's own group.
