@@ -85,9 +85,23 @@ type runner struct {
 	copied    int64 // at the last look
 	isCopying bool  // that was more or less than at the look before
 
-	retryAt      time.Time // monotonic
-	retryPause   time.Duration
-	failingSince time.Time // monotonic; zero: the job is not failing
+	retryAt    time.Time // monotonic
+	retryPause time.Duration
+	failing    failingTime
+}
+
+// failingTime is how long a job has failed while the device was awake.
+type failingTime struct {
+	total  time.Duration
+	seenAt time.Time // monotonic; zero: the job is not failing
+}
+
+// extend counts only the beginning of a long gap, because the monotonic clock of Windows continues during sleep.
+func (f *failingTime) extend() {
+	if !f.seenAt.IsZero() {
+		f.total += min(time.Since(f.seenAt), 2*clockEvery)
+	}
+	f.seenAt = time.Now()
 }
 
 func (r *runner) run(ctx context.Context) {
@@ -110,7 +124,7 @@ func (r *runner) run(ctx context.Context) {
 // takeStep does what is due, and returns the time until the next step.
 func (r *runner) takeStep(ctx context.Context, job Job) (pause time.Duration) {
 	if !job.RanAt.Equal(r.lookedFor) {
-		*r = runner{list: r.list, pinner: r.pinner, key: r.key, lookedFor: job.RanAt, failingSince: r.failingSince}
+		*r = runner{list: r.list, pinner: r.pinner, key: r.key, lookedFor: job.RanAt, failing: r.failing}
 	}
 
 	switch {
@@ -183,12 +197,13 @@ func (r *runner) pinAgain(ctx context.Context, job Job) {
 }
 
 func (r *runner) raiseAlarmIfFailing(job Job) {
-	switch {
-	case !job.IsOverdue(wallClock()) || r.isCopying:
-		r.failingSince = time.Time{}
-	case r.failingSince.IsZero():
-		r.failingSince = time.Now()
-	case time.Since(r.failingSince) >= catchUpTime && !job.WasTold:
+	if !job.IsOverdue(wallClock()) || r.isCopying {
+		r.failing = failingTime{}
+		return
+	}
+
+	r.failing.extend()
+	if r.failing.total >= catchUpTime && !job.WasTold {
 		r.list.raiseAlarm(r.key)
 	}
 }

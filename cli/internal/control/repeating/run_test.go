@@ -94,6 +94,39 @@ func TestDesktopIsToldOnceAfterACatchUpHasFailed(t *testing.T) {
 	})
 }
 
+// sleepingLaptop sleeps for a night during its second attempt, and its clock continues.
+type sleepingLaptop struct {
+	groupThatMayBeOff
+	attempts int
+}
+
+func (l *sleepingLaptop) Pin(ctx context.Context, j Job) error {
+	l.attempts++
+	if l.attempts == 2 {
+		time.Sleep(8 * time.Hour)
+	}
+	return l.groupThatMayBeOff.Pin(ctx, j)
+}
+
+func TestSleepIsNoTimeToCatchUp(t *testing.T) {
+	for awake, want := range map[time.Duration]int{5 * time.Minute: 0, 20 * time.Minute: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			list := Open(t.TempDir())
+			if err := list.Begin(Key{"family", "/Documents"}, day, Version{}, nil); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(9 * day)
+
+			ctx, stop := context.WithTimeout(t.Context(), 8*time.Hour+awake)
+			defer stop()
+			list.Run(ctx, &sleepingLaptop{groupThatMayBeOff: groupThatMayBeOff{list: list}})
+			if got := len(list.Alarms()); got != want {
+				t.Errorf("after %s awake: %d alarms, want %d", awake, got, want)
+			}
+		})
+	}
+}
+
 func TestListOfALaterReleaseIsNotReplaced(t *testing.T) {
 	home := t.TempDir()
 	const later = `{"v":2,"jobs":[]}`
