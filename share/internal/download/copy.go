@@ -3,6 +3,7 @@ package download
 import (
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 
 	"github.com/p2pshare/p2pshare/share/internal/lookup/resolve"
@@ -38,6 +39,7 @@ func describeCopy(earlier copies.Record, origin copies.Origin, path string, vers
 		Path:        path,
 		Born:        born,
 		BornEarlier: earlier.ListBornBefore(born),
+		Number:      readFileNumber(path),
 		Journal:     earlier.Journal,
 		Versions:    versions,
 	}
@@ -68,7 +70,7 @@ func (d *Download) cutFromWhole(dir, target string, paths copies.PathMap) (*whol
 	whole := &wholeCopy{paths: paths}
 	whole.Record, _ = d.Catalog.Saved(dir) // without a record, all files count as the user's
 
-	versions := paths.CutPart(whole.VersionsFor(readBirthTime(dir)))
+	versions := paths.CutPart(whole.VersionsFor(readOwnBirthTime(dir, whole.Record)))
 	part := describeCopy(copies.Record{}, d.describeOrigin(d.candidate, d.options.Path), target, versions)
 	part.IsOld = whole.IsOld
 	return whole, part
@@ -91,6 +93,27 @@ func readBirthTime(path string) int64 {
 		return 0
 	}
 	return born.UnixNano()
+}
+
+// readFileNumber returns the value for copies.Record.Number.
+func readFileNumber(path string) uint64 {
+	if runtime.GOOS != "windows" {
+		return 0
+	}
+	info, err := disk.Lstat(path)
+	if err != nil {
+		return 0
+	}
+	return disk.IdentityOf(info).Ino
+}
+
+// readOwnBirthTime is like readBirthTime, but returns 0 for a time that was inherited from the recorded copy.
+func readOwnBirthTime(path string, saved copies.Record) int64 {
+	born := readBirthTime(path)
+	if saved.IsSucceededBy(born, readFileNumber(path)) {
+		return 0
+	}
+	return born
 }
 
 // addSetAside adds the files that an update in the directory dir has set aside to a result.

@@ -156,7 +156,7 @@ func (f *folder) reviewExisting(ctx context.Context) error {
 	visibleExtra := f.listExtraFiles(found)
 
 	hasSavedFiles := found.Equal > 0 || len(u.List(isOtherVersion)) > 0
-	isSameDir := f.whole == nil && f.record.IsOf(readBirthTime(f.at.path))
+	isSameDir := f.whole == nil && f.record.IsOf(readOwnBirthTime(f.at.path, f.record))
 	if !isSameDir && !hasSavedFiles && !f.hasMostSavedFiles(ctx) { // the user has deleted the copy, and has made another directory
 		u.Disown()
 		facts = copies.FolderFacts{Consent: facts.Consent, Deletes: facts.Deletes}
@@ -252,7 +252,7 @@ func (f *folder) prepareUpdate(ctx context.Context) (*saving.Update, copies.Fold
 }
 
 func (f *folder) listSavedVersions() (copies.Versions, error) {
-	saved := f.record.VersionsFor(readBirthTime(f.at.path))
+	saved := f.record.VersionsFor(readOwnBirthTime(f.at.path, f.record))
 	if !f.record.IsOld {
 		return saved, nil
 	}
@@ -307,7 +307,7 @@ func (f *folder) describeChange(u *saving.Update, found saving.Comparison, facts
 
 // isCopyWithoutFileList reports whether the target was saved under this name from another publisher, or by an earlier release.
 func (f *folder) isCopyWithoutFileList() bool {
-	if saved, ok := f.Catalog.SavedHead(f.at.path); ok && saved.Born != readBirthTime(f.at.path) {
+	if saved, ok := f.Catalog.SavedHead(f.at.path); ok && saved.Born != readOwnBirthTime(f.at.path, saved) {
 		return false
 	}
 	r, ok, _ := f.Catalog.ByPath(f.at.path) // after an error, the directory counts as the user's
@@ -358,7 +358,7 @@ func (f *folder) refuse(why error) error {
 // isUpdatableCopy reports whether path is an earlier copy that this download would update without a question.
 func (f *folder) isUpdatableCopy(path string) bool {
 	saved, ok := f.findRecord(path)
-	if !ok || f.isDirect || saved.Born != readBirthTime(path) {
+	if !ok || f.isDirect || saved.Born != readOwnBirthTime(path, saved) {
 		return false
 	}
 	shares, err := f.findOwnShares(path, f.origin.ID)

@@ -85,7 +85,7 @@ func describeOffered(id content.ID, attrs disk.Attrs) copies.Version {
 
 func (s *single) compareAndSave(ctx context.Context, offered copies.Version) error {
 	s.loadRecord()
-	saved := s.record.VersionsFor(readBirthTime(s.at.path))
+	saved := s.record.VersionsFor(readOwnBirthTime(s.at.path, s.record))
 	if !s.record.IsSame(s.origin) {
 		saved = saved.WithoutAttrs()
 	}

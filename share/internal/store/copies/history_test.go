@@ -66,3 +66,13 @@ func TestRecordsOfEarlierReleasesOpen(t *testing.T) {
 		t.Errorf("the record of a single file = %+v, %t", got, ok)
 	}
 }
+
+func TestFolderThatInheritsABirthTimeIsAnotherOne(t *testing.T) {
+	saved := Record{Born: 100, Number: 7}
+	if !saved.IsSucceededBy(100, 8) {
+		t.Error("a folder with another number counts as the recorded one")
+	}
+	if saved.IsSucceededBy(100, 7) || saved.IsSucceededBy(100, 0) || (Record{Born: 100}).IsSucceededBy(100, 8) {
+		t.Error("the same folder, or one without a known number, counts as another one")
+	}
+}

@@ -69,6 +69,8 @@ type Record struct {
 	Born int64 `json:"born,omitempty"`
 	// BornEarlier has the last other values of Born, the newest first. They belong to copies on other disks, or to deleted ones.
 	BornEarlier []int64 `json:"born_earlier,omitempty"`
+	// Number is the file number on Windows, where a name passes its birth time on to its next owner; 0: unknown.
+	Number uint64 `json:"number,omitempty"`
 
 	// Journal identifies the state of the folder's journal whose files Versions has; see package journal.
 	Journal string `json:"journal,omitempty"`
@@ -88,6 +90,11 @@ func (r Record) IsOf(born int64) bool {
 	return born != 0 && (born == r.Born || slices.Contains(r.BornEarlier, born))
 }
 
+// IsSucceededBy reports whether the folder with this birth time and number has only inherited the time of the recorded one.
+func (r Record) IsSucceededBy(born int64, number uint64) bool {
+	return born == r.Born && r.Number != 0 && number != 0 && number != r.Number
+}
+
 // ListBornBefore returns BornEarlier for the record that follows r, and has this birth time.
 func (r Record) ListBornBefore(born int64) []int64 {
 	all := slices.Concat([]int64{r.Born}, r.BornEarlier)
@@ -98,7 +105,7 @@ func (r Record) ListBornBefore(born int64) []int64 {
 // Equal reports whether two records are the same.
 func (r Record) Equal(other Record) bool {
 	hasSameHead := r.Origin == other.Origin && r.Path == other.Path && r.Born == other.Born && r.IsOld == other.IsOld
-	hasSameNotes := r.Journal == other.Journal && r.GoneAt == other.GoneAt
+	hasSameNotes := r.Number == other.Number && r.Journal == other.Journal && r.GoneAt == other.GoneAt
 	return hasSameHead && hasSameNotes && slices.Equal(r.BornEarlier, other.BornEarlier) && slices.Equal(r.Versions, other.Versions)
 }
 
