@@ -18,6 +18,9 @@ var refusals = map[string]struct{ call, offset, value, answer uint32 }{
 	// Android 11 and later
 	"netlink":    {unix.SYS_BIND, thirdArg, unix.SizeofSockaddrNetlink, refuse(unix.EACCES)},
 	"faccessat2": {unix.SYS_FACCESSAT2, thirdArg, unix.X_OK, unix.SECCOMP_RET_TRAP},
+	"openat2":    {unix.SYS_OPENAT2, callNumber, unix.SYS_OPENAT2, unix.SECCOMP_RET_TRAP},
+	// Android 8 to 10
+	"statx": {unix.SYS_STATX, callNumber, unix.SYS_STATX, unix.SECCOMP_RET_TRAP},
 	// old kernels, and systems that imitate Linux
 	"reuseport": {unix.SYS_SETSOCKOPT, thirdArg, unix.SO_REUSEPORT, refuse(unix.ENOPROTOOPT)},
 	"ipv6":      {unix.SYS_SOCKET, firstArg, unix.AF_INET6, refuse(unix.EAFNOSUPPORT)},
@@ -25,7 +28,7 @@ var refusals = map[string]struct{ call, offset, value, answer uint32 }{
 	"locks": {unix.SYS_FLOCK, secondArg, unix.LOCK_EX | unix.LOCK_NB, refuse(unix.ENOLCK)},
 }
 
-const firstArg, secondArg, thirdArg = 16, 24, 32
+const callNumber, firstArg, secondArg, thirdArg = 0, 16, 24, 32
 
 func refuse(err syscall.Errno) uint32 { return unix.SECCOMP_RET_ERRNO | uint32(err) }
 

@@ -12,7 +12,7 @@ import (
 // the time, or if the file at path is no longer the one that info describes.
 func BirthTime(path string, info fs.FileInfo) (time.Time, bool) {
 	var st unix.Statx_t
-	err := unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_BTIME|unix.STATX_INO, &st)
+	err := statx(unix.AT_FDCWD, path, 0, unix.STATX_BTIME|unix.STATX_INO, &st)
 	if err != nil || st.Mask&unix.STATX_BTIME == 0 || st.Ino != IdentityOf(info).Ino {
 		return time.Time{}, false
 	}
