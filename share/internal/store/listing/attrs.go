@@ -113,7 +113,8 @@ func (w *AttrsWalk) Of(p names.Path) disk.Attrs {
 		if begins(w.at) {
 			w.above = append(w.above, w.at)
 		}
-		if read == skipAfter && w.seek != nil {
+		isFirst := read == 0 && w.at.Path == ""
+		if w.seek != nil && (isFirst || read == skipAfter) {
 			w.skipTo(p)
 			if w.next == nil {
 				break

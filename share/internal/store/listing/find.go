@@ -11,9 +11,9 @@ import (
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
-// scanMax is the number of bytes of a listing that Find reads line by line. Larger ranges are bisected. The
-// limit is so large that a line always begins in the second half of such a range.
-const scanMax = 4 * names.ListingLineMax
+// scanMax is the number of bytes of a listing that Find reads line by line. Larger ranges are bisected, as long as a line begins in
+// their second half.
+const scanMax = 512
 
 // Find returns the entry for p in a listing of the given size: a file, or a directory. A directory that is not
 // empty has no line of its own, so Find returns one of the entries inside it. found is false if there is
@@ -56,6 +56,11 @@ func entriesFrom(r io.ReadSeeker, size int64, p string) iter.Seq2[names.Entry, e
 			}
 		}
 	}
+}
+
+// From yields the entries whose path is p or sorts after it.
+func From(r io.ReadSeeker, size int64, p names.Path) iter.Seq2[names.Entry, error] {
+	return entriesFrom(r, size, string(p))
 }
 
 // Within yields the entries of the directory dir, including those in its subdirectories. An empty path selects
@@ -123,17 +128,21 @@ func Children(r io.ReadSeeker, size int64, dir names.Path) iter.Seq2[names.Entry
 func seekNearPath(r io.ReadSeeker, size int64, p string, pathOf func(line []byte) (names.Path, error)) error {
 	from, to := int64(0), size // the line is between these positions, at which lines begin
 	var before, after string   // paths of the lines just before from, and at to; empty: none
+	lines := bufio.NewReaderSize(r, names.ListingLineMax)
 	for p != "" && to-from > scanMax {
 		middle := from + (to-from)/2
 		if _, err := r.Seek(middle, io.SeekStart); err != nil {
 			return err
 		}
-		lines := bufio.NewReaderSize(r, names.ListingLineMax)
+		lines.Reset(r)
 		rest, err := readLine(lines)
 		if err != nil {
 			return err
 		}
 		at := middle + int64(len(rest))
+		if at >= to {
+			break
+		}
 		line, err := readLine(lines)
 		if err != nil {
 			return err
