@@ -2,7 +2,9 @@ package share
 
 import (
 	"errors"
+	"fmt"
 	"io"
+	"io/fs"
 	"path/filepath"
 	"testing"
 
@@ -168,6 +170,30 @@ func TestDownloadKeepsTheRestrictionOfWhatIsThere(t *testing.T) {
 		}
 		if scope, err := getter.lib.catalog.RestrictedAt(path); scope != nil != want || err != nil {
 			t.Errorf("%s: after a download over it, the restriction is %v, %v", name, scope, err)
+		}
+	}
+}
+
+func TestSmallFilesOfACopyKeepTheirRestriction(t *testing.T) {
+	t.Parallel()
+	net := startNetwork(t, 2)
+	owner, friend := net[1], net[2]
+	for i := range 30 {
+		owner.write(t, fmt.Sprintf("letters/%02d", i), fmt.Append(nil, "letter ", i))
+	}
+	s := owner.add(t, filepath.Join(owner.dir, "letters"), AddOptions{Scope: report.Scope{To: friend.ID()}})
+
+	files, err := friend.lib.FS(t.Context(), names.What{Name: s.Name}, OpenOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range 30 {
+		text, err := fs.ReadFile(files, fmt.Sprintf("%02d", i))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if scope, err := friend.lib.catalog.Restricted(content.Root(text)); err != nil || scope == nil || scope.Public() {
+			t.Errorf("%s has the scope %v, %v, want a private one", text, scope, err)
 		}
 	}
 }

@@ -86,7 +86,7 @@ func (p PlainKind) expectedSize(c resolve.Candidate) int64 {
 }
 
 func (p PlainKind) StreamFile(ctx context.Context, c resolve.Candidate) (int64, error) {
-	p.Access.RememberRead(c.ID, p.Scope)
+	p.Access.RememberRead(p.Scope, c.ID)
 
 	f := &fetch.Fetch{
 		Sources: p.sources,

@@ -128,7 +128,7 @@ func (g *Gateway) serveArchive(w http.ResponseWriter, r *http.Request, name shar
 	if r.Method == http.MethodHead {
 		return nil
 	}
-	buffer := bufio.NewWriter(&patientWriter{ResponseWriter: w})
+	buffer := bufio.NewWriterSize(&patientWriter{ResponseWriter: w}, 32<<10)
 	out := newArchiver(&skipWriter{to: buffer, skip: from})
 	for p, err := range g.archiveEntries(r, contents, o) {
 		if err == nil && !missing.names[p.name] {

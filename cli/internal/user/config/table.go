@@ -96,7 +96,7 @@ var settingTable = []setting{
 	{"scrub", textSetting, "verify each copy for groups at least every `SPAN`, for example 7d or 12h (default 7d)",
 		"How often this device reads and verifies each copy that it keeps for a group. A longer time spares the disk; a shorter one finds damage sooner."},
 	{"cache_max", textSetting, "cache at most `SIZE` of what the gateway and the drive download (default 2G)",
-		"What the gateway, the drive and the web interface have downloaded for one reader is kept for the next, at least 64M. What was not read for the longest time is deleted first. p2pshare limits changes the size until the daemon stops, and p2pshare gc empties the cache."},
+		"What the gateway, the drive and the web interface have downloaded for one reader is kept for the next, at least 64M. When many files of a folder are read, those of up to 256 KiB are not kept. What was not read for the longest time is deleted first. p2pshare limits changes the size until the daemon stops, and p2pshare gc empties the cache."},
 	{"keep_old", textSetting, "keep old versions in downloaded, followed and synced folders for `SPAN`, for example 90d or forever (default 30d)",
 		"When the publisher of a followed folder, or another device of a synced one, replaces or deletes a file, the file moves to .p2pshare-old in the folder. It is deleted after this time. With forever or 0 it never expires, but may still be thinned out, or make room on a full disk."},
 	{"capacity", textSetting, "keep at most `SIZE` of copies for each group that this device creates or joins (default: half of the free space)",

@@ -56,6 +56,8 @@ type cache struct {
 	used    int64
 	order   list.List // cachedGroup values, the least recently read first
 	entries map[content.ID]*cacheEntry
+	idle    list.List                // the entries without users whose metadata may be loaded, the least recently used first
+	working map[*session]*cacheEntry // the sessions that run, or wait for a slot
 }
 
 type cachedGroup struct {
@@ -66,6 +68,7 @@ type cachedGroup struct {
 
 func openCache(op *Opener, quota int64) *cache {
 	c := &cache{opener: op, dir: op.Dir, entries: map[content.ID]*cacheEntry{}, slots: make(chan struct{}, SessionsMax)}
+	c.working = map[*session]*cacheEntry{}
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	c.setQuotaAndTrim(quota)
 	return c
@@ -78,6 +81,19 @@ func (op *Opener) Close() {
 	c.stop()
 	c.starting.Unlock()
 	c.running.Wait()
+	op.documents.forgetAll()
+}
+
+// start runs a download for readers, until Opener.Close ends its context.
+func (c *cache) start(run func()) error {
+	c.starting.Lock()
+	defer c.starting.Unlock()
+
+	if c.ctx.Err() != nil {
+		return node.ErrClosed
+	}
+	c.running.Go(run)
+	return nil
 }
 
 func (c *cache) setQuotaAndTrim(bytes int64) {
@@ -223,6 +239,7 @@ func (c *cache) dropEntryIfEmpty(e *cacheEntry) {
 		return
 	}
 	delete(c.entries, e.id)
+	c.removeFromIdle(e)
 	c.used -= e.aboutBytes
 	e.unloadMetadata()
 	os.RemoveAll(e.dirPath()) // keep c.mu locked meanwhile, because a new entry would use the same directory
@@ -253,42 +270,40 @@ func (c *cache) acquireEntry(id content.ID) (*cacheEntry, error) {
 		c.entries[id] = e
 	}
 	e.users.Add(1)
+	c.removeFromIdle(e)
 	return e, nil
 }
 
+// releaseEntry unloads the least recently used entry if more than cacheIdleMax are unused.
 func (c *cache) releaseEntry(e *cacheEntry) {
 	c.mu.Lock()
-	e.users.Add(-1)
 	e.used = time.Now()
-	idle := c.unloadIdleEntries()
+	if e.users.Add(-1) == 0 && len(e.groups) > 0 {
+		e.inIdle = c.idle.PushBack(e)
+	}
+	if c.idle.Len() > cacheIdleMax {
+		oldest := c.idle.Front().Value.(*cacheEntry)
+		c.removeFromIdle(oldest)
+		oldest.unloadMetadata()
+	}
 	c.mu.Unlock()
-	for _, e := range idle {
-		c.dropEntryIfEmpty(e)
+
+	c.dropEntryIfEmpty(e)
+}
+
+// The caller holds c.mu.
+func (c *cache) removeFromIdle(e *cacheEntry) {
+	if e.inIdle != nil {
+		c.idle.Remove(e.inIdle)
+		e.inIdle = nil
 	}
 }
 
-// unloadIdleEntries returns the unused entries that have no chunk groups. If more than cacheIdleMax other entries are
-// unused, it unloads the least recently used ones. The caller holds c.mu.
-func (c *cache) unloadIdleEntries() (empty []*cacheEntry) {
-	var idle []*cacheEntry
-	for _, e := range c.entries {
-		if e.users.Load() > 0 {
-			continue
-		}
-		if len(e.groups) == 0 {
-			empty = append(empty, e)
-		} else {
-			idle = append(idle, e)
-		}
-	}
-	if len(idle) <= cacheIdleMax {
-		return empty
-	}
-	slices.SortFunc(idle, func(a, b *cacheEntry) int { return cmp.Compare(b.used.UnixNano(), a.used.UnixNano()) })
-	for _, e := range idle[cacheIdleMax:] {
-		e.unloadMetadata()
-	}
-	return empty
+// findEntry returns the entry of a content, or nil. Its data may go at any time.
+func (c *cache) findEntry(id content.ID) *cacheEntry {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.entries[id]
 }
 
 func (op *Opener) CacheUsage() (report.CacheUsage, error) {

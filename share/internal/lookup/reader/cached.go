@@ -34,6 +34,7 @@ type cacheEntry struct {
 	aboutBytes int64                   // guarded by cache.mu: size of the file "about"
 	users      atomic.Int64            // number of open and opening readers, plus 1 while a session runs; hold cache.mu to change it from 0
 	used       time.Time               // guarded by cache.mu: when a reader or a session last released the entry
+	inIdle     *list.Element           // guarded by cache.mu: its place in cache.idle, or nil
 
 	writing sync.Mutex // held while the file "about" is written
 
@@ -146,7 +147,7 @@ func (e *cacheEntry) restrictTo(scope *report.Scope) {
 	if !news {
 		return
 	}
-	e.cache.opener.Access.RememberRead(e.id, *scope)
+	e.cache.opener.Access.RememberRead(*scope, e.id)
 	if live == nil {
 		return // Prepare will write the file "about"
 	}

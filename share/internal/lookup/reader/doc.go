@@ -4,6 +4,7 @@
 //
 // Data that is not on this machine is downloaded when it is read. All readers of a content share one session
 // (session.go), which keeps the sources and reads ahead. Downloaded chunk groups are stored in a cache on the
-// disk (cache.go, cached.go), and also served to other peers from there. Sealed contents (sealed.go, packs.go) are
-// decrypted in memory. The package does not save files for the user: package saving does.
+// disk (cache.go, cached.go), and also served to other peers from there. The files of a directory that is being copied
+// share their sources (dircopy.go), and its small ones come in batches and stay in memory (smallfiles.go). Sealed contents
+// (sealed.go, packs.go) are decrypted in memory. The package does not save files for the user: package saving does.
 package reader

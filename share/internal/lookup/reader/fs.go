@@ -349,6 +349,7 @@ func (op *Opener) readListing(ctx context.Context, m Resolved, o Options, read f
 // openListing opens the listing of the directory m.
 func (op *Opener) openListing(ctx context.Context, m Resolved, o Options) (*Reader, error) {
 	m.Size = -1
+	m.isDocument = true
 	r, err := op.openContent(ctx, m, o)
 	if err == nil && r.Size() > listing.SizeMax {
 		err = errors.Join(fmt.Errorf("%w: it is larger than %d bytes", names.ErrBadListing, listing.SizeMax), r.Close())

@@ -54,8 +54,10 @@ type LocalFile interface {
 // Opener opens contents for reading. Its methods are safe for concurrent use.
 type Opener struct {
 	Config
-	cache   *cache
-	holders holderLists
+	cache     *cache
+	holders   holderLists
+	copies    dirCopies
+	documents documentGroups
 }
 
 // New returns an Opener. The caller closes it.
@@ -72,6 +74,10 @@ var ErrIsDir = errors.New("is a directory")
 
 // ErrStalled is returned if no data arrives within Options.StallMax. The sources may be slow or offline.
 var ErrStalled = errors.New("no source sends any data")
+
+func errStalledAt(id content.ID, stall time.Duration) error {
+	return report.Errorf("%s: no data received for %s: %w", id, stall, ErrStalled)
+}
 
 // Options has the same fields as share.OpenOptions, which documents them.
 type Options struct {
@@ -101,6 +107,8 @@ type Resolved struct {
 	entry   names.Path // path in the directory origin.within; empty: there is none
 	version string     // for a pinned name: which version this is, for the user
 	absence error      // see resolve.ExplainFailure
+
+	isDocument bool // it is opened as a listing, or as a list of times
 }
 
 // NewResolved returns a Resolved for a content whose ID and kind are known, so that it can be opened without Resolve.
@@ -298,12 +306,8 @@ func (op *Opener) openContent(ctx context.Context, m Resolved, o Options) (*Read
 		return op.openDecrypted(ctx, m, o)
 	}
 	r := &Reader{opener: op, ctx: ctx, name: m.Name, id: m.ID, index: -1, stallMax: o.stallMax(), origin: m.origin, kind: m.Kind}
-	h, outboard, err := op.openLocal(ctx, m.ID)
-	if err == nil {
-		r.size = h.Size()
-		r.here = h
-		r.outboard = outboard
-	} else if err = r.joinCacheEntry(); err != nil {
+	r.isDocument = m.isDocument
+	if err := r.openData(m); err != nil {
 		r.Close()
 		return nil, resolve.ExplainFailure(err, m.absence)
 	}
@@ -312,6 +316,38 @@ func (op *Opener) openContent(ctx context.Context, m Resolved, o Options) (*Read
 		return nil, report.ErrSizeInListing
 	}
 	return r, nil
+}
+
+// openData finds the data on this machine, among the small files of a directory that is being copied, or through the cache.
+func (r *Reader) openData(m Resolved) error {
+	op := r.opener
+	if size, isKnown := op.findDocumentOfCopy(m); isKnown {
+		r.size = size
+		return nil // fetchGroup joins the cache if a group is not in memory
+	}
+
+	if !op.copies.isRequested(m) {
+		if h, outboard, err := op.openLocal(r.ctx, m.ID); err == nil {
+			r.size = h.Size()
+			r.here = h
+			r.outboard = outboard
+			return nil
+		}
+	}
+
+	data, isRead, err := op.readIfCopying(r.ctx, m, r.stallMax)
+	if err != nil {
+		return err
+	}
+	if !isRead {
+		return r.joinCacheEntry()
+	}
+
+	r.size = int64(len(data))
+	r.group = data
+	r.index = 0
+	r.isWhole = true
+	return nil
 }
 
 // IsForAnybody reports whether access.Rules.IsForAnybody accepts m, and the directory in which it was found.

@@ -238,7 +238,7 @@ func (p *packFiles) download(ctx context.Context, e *cacheEntry, size int64, spa
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	stalled := time.AfterFunc(p.stall, func() {
-		end(report.Errorf("%s: no data received for %s: %w", e.id, p.stall, ErrStalled))
+		end(errStalledAt(e.id, p.stall))
 	})
 	defer stalled.Stop()
 
@@ -272,13 +272,7 @@ func (p *packFiles) openSources() *fetch.SourceSet {
 	}
 
 	p.sources = p.opener.Engine.NewSourceSet(report.NewMeter(nil, report.PhaseLocal), fetch.SourceOptions{})
-	for _, holder := range p.dir.peers {
-		p.sources.TryPeer(p.ctx, holder)
-	}
-	p.sources.SearchLAN(p.ctx, p.dir.ID)
-	if len(p.dir.peers) == 0 {
-		p.sources.SearchDHT(p.ctx, p.dir.ID)
-	}
+	searchSources(p.ctx, p.sources, p.dir.ID, p.dir.peers)
 	return p.sources
 }
 

@@ -1,6 +1,7 @@
 package reader
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +17,6 @@ import (
 	"github.com/p2pshare/p2pshare/share/internal/store/listing"
 	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
-	"github.com/p2pshare/p2pshare/share/report"
 )
 
 // Reader reads the content that Library.Open has opened. Only ReadAt may be called from several goroutines at
@@ -32,12 +32,16 @@ type Reader struct {
 	origin   origin
 	stallMax time.Duration
 
+	isDocument bool // see Resolved.isDocument
+	isWhole    bool // group has all data, and never changes
+
 	here  LocalFile   // the content, if it is on this machine; otherwise nil
 	entry *cacheEntry // the content in the cache; nil until first used
 
-	at      int64 // position of the next Read
-	inOrder int64 // number of groups read in order since the last Seek; guarded by entry.mu
-	index   int64 // number of the chunk group in buf; -1: none
+	at      int64  // position of the next Read
+	inOrder int64  // number of groups read in order since the last Seek; guarded by entry.mu
+	index   int64  // number of the chunk group in group; -1: none
+	group   []byte // part of buf, or memory that other readers also read
 	buf     *[content.GroupSize]byte
 	closed  bool
 
@@ -98,7 +102,7 @@ func (r *Reader) Read(p []byte) (int, error) {
 			return 0, err
 		}
 	}
-	n := copy(p, r.buf[r.at-index*content.GroupSize:content.GroupLen(r.size, index)])
+	n := copy(p, r.group[r.at-index*content.GroupSize:])
 	r.at += int64(n)
 	return n, nil
 }
@@ -130,6 +134,15 @@ func (r *Reader) Close() error {
 }
 
 func (r *Reader) loadGroup(index int64) error {
+	key := groupOfContent{r.id, index}
+	if r.isDocument {
+		if group, isKept := r.opener.documents.find(key); isKept {
+			r.group = group
+			r.index = index
+			return nil
+		}
+	}
+
 	if r.buf == nil {
 		r.buf = disk.GroupBuffers.Get().(*[content.GroupSize]byte)
 	}
@@ -144,7 +157,12 @@ func (r *Reader) loadGroup(index int64) error {
 			return err
 		}
 	}
+
+	r.group = r.buf[:content.GroupLen(r.size, index)]
 	r.index = index
+	if r.isDocument {
+		r.opener.documents.keep(key, r.group, r.size)
+	}
 	return nil
 }
 
@@ -263,7 +281,7 @@ func (e *cacheEntry) downloadUntil(ctx context.Context, stall time.Duration, isR
 				return s.err
 			}
 		case <-stalled:
-			return report.Errorf("%s: no data received for %s: %w", e.id, stall, ErrStalled)
+			return errStalledAt(e.id, stall)
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
@@ -333,6 +351,13 @@ func (r *Reader) ReadAt(p []byte, offset int64) (n int, err error) {
 	if offset >= r.size && len(p) > 0 {
 		return 0, io.EOF
 	}
+	if r.isWhole && len(p) == 0 {
+		return 0, nil
+	}
+	if r.isWhole {
+		return bytes.NewReader(r.group).ReadAt(p, offset)
+	}
+
 	place, err := r.acquireReaderForGroup(ctx, offset/content.GroupSize)
 	if err != nil {
 		return 0, err

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/p2pshare/p2pshare/node"
 	"github.com/p2pshare/p2pshare/node/kit/chans"
 	"github.com/p2pshare/p2pshare/share/content"
 	"github.com/p2pshare/p2pshare/share/internal/lookup/resolve"
@@ -88,23 +87,29 @@ func (e *cacheEntry) ensureSession() (*session, error) {
 	if e.session != nil {
 		return e.session, nil
 	}
-	c := e.cache
-	c.starting.Lock()
-	defer c.starting.Unlock()
-	if c.ctx.Err() != nil {
-		return nil, node.ErrClosed
-	}
-	ctx, stop := context.WithCancelCause(c.ctx)
+
+	ctx, stop := context.WithCancelCause(e.cache.ctx)
 	s := &session{stop: stop, done: make(chan struct{})}
-	e.session = s
+	if err := e.cache.start(func() { e.runSession(ctx, s) }); err != nil {
+		return nil, err
+	}
+	e.session = s // runSession needs e.mu before it can end
 	e.users.Add(1)
-	c.running.Go(func() { e.runSession(ctx, s) })
 	return s, nil
 }
 
 // runSession downloads until there are no more readers.
 func (e *cacheEntry) runSession(ctx context.Context, s *session) {
 	c := e.cache
+	c.mu.Lock()
+	c.working[s] = e
+	c.mu.Unlock()
+	defer func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.working, s)
+	}()
+
 	var err error
 	if c.acquireSessionSlot(ctx) {
 		err = e.serveReaders(ctx, s)
@@ -123,29 +128,50 @@ func (e *cacheEntry) runSession(ctx context.Context, s *session) {
 	c.releaseEntry(e)
 }
 
+// serveReaders uses the sources of a directory that is being copied. If there is none, or they fail, it searches for its own.
 func (e *cacheEntry) serveReaders(ctx context.Context, s *session) error {
-	c := e.cache
+	op := e.cache.opener
 	ctx, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer cancel()
+	watching.Go(func() { e.stopSessionWhenIdle(ctx, s) })
+
 	e.mu.Lock()
-	to := e.allowedScope()
-	options := fetch.SourceOptions{Private: e.origin.offered > 0, Patience: e.origin.offered}
+	options := op.chooseSourceOptions(e.about.Scope, e.origin.offered)
+	within := e.origin.within
 	e.mu.Unlock()
-	if to != nil && to.To != c.opener.Node.ID() { // this peer will pass the content on, so do not take it from sources that restrict it
+
+	if d := op.copies.find(within); d != nil && d.options == options {
+		d.rememberScope(nil, e.id)
+		err := d.lendSources(ctx, func(ctx context.Context) error { return e.downloadFrom(ctx, d.ctx, d.sources, s) })
+		if err == nil || ctx.Err() != nil {
+			return err
+		}
+	}
+
+	sources := op.Engine.NewSourceSet(report.NewMeter(nil, report.PhaseLocal), options)
+	defer sources.Close()
+	defer cancel()
+	err := e.searchAndDownload(ctx, sources, s)
+	if errors.Is(err, report.ErrNotFound) && sources.AcceptScoped() {
+		e.restrictTo(&report.Scope{To: op.Node.ID()})
+		err = e.searchAndDownload(ctx, sources, s)
+	}
+	return err
+}
+
+// chooseSourceOptions returns the options for content that sources restrict to a scope, which may be nil.
+func (op *Opener) chooseSourceOptions(told *report.Scope, offered time.Duration) fetch.SourceOptions {
+	options := fetch.SourceOptions{Private: offered > 0, Patience: offered}
+	if told == nil {
+		return options
+	}
+
+	if to := op.Access.ScopeOfCopy(told); to.To != op.Node.ID() { // this peer will pass the content on, so do not take it from sources that restrict it
 		options.Audience = fetch.Audience{IncludesOthers: true, IsScoped: to.LANOnly}
 	}
-	sources := c.opener.Engine.NewSourceSet(report.NewMeter(nil, report.PhaseLocal), options)
-	var watching sync.WaitGroup
-	watching.Go(func() { e.stopSessionWhenIdle(ctx, s) })
-	ask := sync.OnceFunc(func() { watching.Go(func() { e.askSourcesForScope(ctx, sources) }) })
-	err := e.downloadForReaders(ctx, sources, s, ask)
-	if errors.Is(err, report.ErrNotFound) && sources.AcceptScoped() {
-		e.restrictTo(&report.Scope{To: c.opener.Node.ID()})
-		err = e.downloadForReaders(ctx, sources, s, ask)
-	}
-	cancel()
-	watching.Wait()
-	sources.Close()
-	return err
+	return options
 }
 
 // askSourcesForScope asks the sources who may download the content, unless this peer knows that already. The
@@ -183,7 +209,7 @@ func (c *cache) endIdlestSession() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var oldest *cacheEntry
-	for _, e := range c.entries {
+	for _, e := range c.working {
 		e.mu.Lock()
 		idle := e.session != nil && e.waiting == 0
 		e.mu.Unlock()
@@ -214,19 +240,32 @@ func (e *cacheEntry) stopSessionWhenIdle(ctx context.Context, s *session) {
 	}
 }
 
-// downloadForReaders searches for sources, and then downloads the chunk groups that the readers want. It calls
-// onSources between these steps, when the search may still be running.
-func (e *cacheEntry) downloadForReaders(ctx context.Context, sources *fetch.SourceSet, s *session, onSources func()) error {
+func (e *cacheEntry) searchAndDownload(ctx context.Context, sources *fetch.SourceSet, s *session) error {
 	e.mu.Lock()
 	h := e.origin
 	about := e.about
-	live := e.live
 	e.mu.Unlock()
+
 	if err := e.findSourcesAndKind(ctx, sources, h, about); err != nil {
 		return err
 	}
-	onSources()
-	f := &fetch.Fetch{Sources: sources, Meter: sources.Meter, ID: e.id, Size: -1, Sink: e, OnDemand: true}
+
+	asking, stopAsking := context.WithCancel(ctx)
+	var asker sync.WaitGroup
+	defer asker.Wait()
+	defer stopAsking()
+	asker.Go(func() { e.askSourcesForScope(asking, sources) })
+
+	return e.downloadFrom(ctx, ctx, sources, s)
+}
+
+// downloadFrom downloads the chunk groups that the readers want. dials is fetch.Fetch.Dials.
+func (e *cacheEntry) downloadFrom(ctx, dials context.Context, sources *fetch.SourceSet, s *session) error {
+	e.mu.Lock()
+	live := e.live
+	e.mu.Unlock()
+
+	f := &fetch.Fetch{Sources: sources, Meter: sources.Meter, Dials: dials, ID: e.id, Size: -1, Sink: e, OnDemand: true}
 	if live != nil {
 		e.cache.opener.Engine.Transfers.Offer(live)
 		f.Size, f.Outboard, f.Have = live.Size(), live.Outboard(), live.Have()
@@ -251,15 +290,21 @@ func (e *cacheEntry) findSourcesAndKind(ctx context.Context, sources *fetch.Sour
 		e.restrictTo(found.Scope) // first, because Resolve returns the scope as soon as the kind is known
 		e.setKind(found.Kind, found.Name)
 	} else {
-		for _, p := range h.peers {
-			sources.TryPeer(ctx, p)
-		}
-		sources.SearchLAN(ctx, e.id)
-		if len(h.peers) == 0 {
-			sources.SearchDHT(ctx, e.id) // no peers are known yet, so search immediately
-		}
+		searchSources(ctx, sources, e.id, h.peers)
 	}
 	return q.OfferMirrors(ctx, e.id, 0)
+}
+
+// searchSources dials the known peers, and searches for more until ctx ends.
+func searchSources(ctx context.Context, sources *fetch.SourceSet, id content.ID, known []peer.AddrInfo) {
+	for _, p := range known {
+		sources.TryPeer(ctx, p)
+	}
+
+	sources.SearchLAN(ctx, id)
+	if len(known) == 0 {
+		sources.SearchDHT(ctx, id)
+	}
 }
 
 // setKind records the kind and the name that a manifest gives to the content. If there is no manifest, the content

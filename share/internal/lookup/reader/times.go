@@ -94,11 +94,21 @@ func (op *Opener) openListOfTimes(ctx context.Context, m Resolved) (*io.SectionR
 		}
 		return plain.Attrs(), plain, nil
 	}
-	r, err := op.openContent(ctx, m.Within(names.Entry{ID: m.dates.List, Kind: names.KindFile, Size: -1}), o)
+	list := m.Within(names.Entry{ID: m.dates.List, Kind: names.KindFile, Size: -1})
+	list.isDocument = true
+	r, err := op.openContent(ctx, list, o)
 	if err != nil {
 		return nil, nil, err
 	}
-	return io.NewSectionReader(r, 0, min(r.Size(), listing.SizeMax)), r, nil
+	return io.NewSectionReader(seekingReader{r}, 0, min(r.Size(), listing.SizeMax)), r, nil
+}
+
+// seekingReader reads at positions for a single goroutine. Reader.ReadAt would open further readers.
+type seekingReader struct{ r *Reader }
+
+func (s seekingReader) ReadAt(p []byte, offset int64) (int, error) {
+	s.r.at = offset
+	return io.ReadFull(s.r, p)
 }
 
 // walkTimes returns the results of Times for a walk through list.

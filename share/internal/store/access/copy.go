@@ -178,10 +178,10 @@ func (ru *Rules) KnownScope(id content.ID, told *report.Scope) (*report.Scope, e
 
 // RememberRead is called when the user reads content without saving it. If the content is only for this peer,
 // RememberRead records this restriction, so that a later download of it is not seeded.
-func (ru *Rules) RememberRead(id content.ID, told report.Scope) {
+func (ru *Rules) RememberRead(told report.Scope, ids ...content.ID) {
 	if scope := ru.ScopeOfCopy(&told); ru.IsPrivate(scope) {
-		if err := ru.Catalog.Restrict("", scope, id); err != nil {
-			ru.Log.Warn("saving the access restriction of a file failed", "id", id, "err", err)
+		if err := ru.Catalog.Restrict("", scope, ids...); err != nil {
+			ru.Log.Warn("saving the access restriction of a file failed", "id", ids[0], "err", err)
 		}
 	}
 }

@@ -57,7 +57,7 @@ func TestSourceCannotWidenAKnownScope(t *testing.T) {
 	t.Parallel()
 	n := offlineNode(t, node.Config{})
 	for name, prepare := range map[string]func(fixture){
-		"read in private":     func(f fixture) { f.RememberRead(fileID, report.Scope{To: n.ID()}) },
+		"read in private":     func(f fixture) { f.RememberRead(report.Scope{To: n.ID()}, fileID) },
 		"of a closed network": func(f fixture) { f.addDir(catalog.Record{Share: report.Share{HeldBack: "work"}}) },
 	} {
 		f := newFixture(t, n)
