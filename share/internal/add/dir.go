@@ -210,7 +210,7 @@ func (t *treeOpener) open(e disk.WalkEntry, flag int) (*os.File, error) {
 
 	if t.in == nil || t.dir != dir {
 		t.close()
-		in, err := t.root.OpenRoot(dir)
+		in, err := disk.OpenRootIn(t.root, dir)
 		if err != nil {
 			return nil, err
 		}

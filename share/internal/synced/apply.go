@@ -317,7 +317,7 @@ func (u *update) isDirIntact(dir names.Path) bool {
 	}
 	if u.state.Here.Get(dir).ID == index.Dir && u.isDirIntact(index.Parent(dir)) {
 		local := u.state.FindLocalPath(dir)
-		info, err := u.Root.Lstat(local)
+		info, err := disk.InParent(u.Root, local, (*os.Root).Lstat)
 		usable = err == nil && info.IsDir() && !u.unread.isMountPoint(local)
 		if !usable {
 			u.schedule.scanPath(local, false)
@@ -436,7 +436,7 @@ func (u *update) createDir(ctx context.Context, p names.Path, local string, v in
 		return err
 	}
 	u.MarkChanged(local)
-	info, err := u.Root.Lstat(local)
+	info, err := disk.InParent(u.Root, local, (*os.Root).Lstat)
 	if err != nil {
 		return err
 	}

@@ -39,7 +39,7 @@ func (s *scan) walkDir(dir place) error {
 	early := s.ahead.Take(dir.local, dir.info)
 	s.disk.dirNames.Remember(early)
 	s.tree.Enter(dir.local)
-	in, err := s.root.OpenRoot(dir.local)
+	in, err := disk.OpenRootIn(s.root, dir.local)
 	if err != nil {
 		return err
 	}

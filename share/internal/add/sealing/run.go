@@ -315,7 +315,7 @@ func (a *attempt) openOnDisk(f packs.File) (*os.File, fs.FileInfo, error) {
 		if a.root == nil {
 			return osfile.OpenFile(a.Path, flag, 0)
 		}
-		return a.root.OpenFile(f.LocalPath(), flag, 0)
+		return disk.OpenFileIn(a.root, f.LocalPath(), flag)
 	})
 }
 

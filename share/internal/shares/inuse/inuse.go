@@ -92,5 +92,5 @@ func isLockOfHeldDocument(root *os.Root, dir, lock string) bool {
 
 // OpenFile opens a file of the folder for reading, with disk.OpenShared.
 func OpenFile(root *os.Root, local string) (*os.File, fs.FileInfo, error) {
-	return disk.OpenShared(func(flag int) (*os.File, error) { return root.OpenFile(local, flag, 0) })
+	return disk.OpenShared(func(flag int) (*os.File, error) { return disk.OpenFileIn(root, local, flag) })
 }

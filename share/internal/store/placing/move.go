@@ -328,7 +328,7 @@ func (b *Batch) RemoveEmptyDirs(dir string) {
 }
 
 func (b *Batch) MakeDir(dir string) error {
-	if _, err := b.Root.Stat(dir); err == nil || dir == "." {
+	if _, err := disk.InParent(b.Root, dir, (*os.Root).Stat); err == nil || dir == "." {
 		return nil // if dir is a file, saving in it fails later
 	}
 	if err := b.MakeDir(path.Dir(dir)); err != nil {

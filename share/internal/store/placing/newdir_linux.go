@@ -33,7 +33,7 @@ func passOnTheSame(root *os.Root, a, b string) bool {
 }
 
 func readHeritage(root *os.Root, dir string) (h heritage, err error) {
-	f, err := root.OpenFile(dir, os.O_RDONLY|disk.OpenNonblock, 0)
+	f, err := disk.OpenFileIn(root, dir, os.O_RDONLY|disk.OpenNonblock)
 	if err != nil {
 		return h, err
 	}

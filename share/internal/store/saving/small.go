@@ -81,7 +81,7 @@ func (m *dirMaker) makeAll(dir string, mode func(dir string) fs.FileMode) error 
 		if c != '/' || strings.HasPrefix(m.last, dir[:end]+"/") {
 			continue
 		}
-		err := m.root.Mkdir(filepath.FromSlash(dir[:end]), mode(dir[:end]))
+		err := disk.MkdirIn(m.root, filepath.FromSlash(dir[:end]), mode(dir[:end]))
 		isNew = isNew || err == nil
 		if errors.Is(err, fs.ErrExist) {
 			err = m.adoptDir(dir[:end], mode(dir[:end]))

@@ -84,14 +84,21 @@ type Finder struct {
 
 // FindInPath returns the outermost link at or above dir, or "" if there is none.
 func (f *Finder) FindInPath(dir string) string {
+	var levels disk.Descent
+	defer levels.Close()
+	return f.findFromTop(&levels, dir)
+}
+
+func (f *Finder) findFromTop(levels *disk.Descent, dir string) string {
 	link, isKnown := f.found[dir]
 	if isKnown || dir == "." {
 		return link
 	}
 
-	link = f.FindInPath(path.Dir(dir))
+	link = f.findFromTop(levels, path.Dir(dir))
 	if link == "" {
-		if info, err := f.Root.Lstat(dir); err == nil && osfile.IsLink(info) {
+		in, name := levels.Locate(f.Root, dir)
+		if info, err := in.Lstat(name); err == nil && osfile.IsLink(info) {
 			link = dir
 		}
 	}

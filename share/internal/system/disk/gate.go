@@ -83,7 +83,7 @@ func RemoveDir(root *os.Root, dir string) error {
 
 // Mkdir is root.Mkdir as a step.
 func Mkdir(root *os.Root, dir string, mode fs.FileMode) error {
-	return Change(StepMkdir, root.Name(), dir, func() error { return root.Mkdir(dir, mode) })
+	return Change(StepMkdir, root.Name(), dir, func() error { return MkdirIn(root, dir, mode) })
 }
 
 // MkdirAll is root.MkdirAll as a step.

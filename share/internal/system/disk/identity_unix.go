@@ -33,10 +33,14 @@ func Stat(path string) (fs.FileInfo, error) { return os.Stat(path) }
 func Lstat(path string) (fs.FileInfo, error) { return os.Lstat(path) }
 
 // StatIn is root.Stat; see Stat.
-func StatIn(root *os.Root, name string) (fs.FileInfo, error) { return root.Stat(name) }
+func StatIn(root *os.Root, name string) (fs.FileInfo, error) {
+	return InParent(root, name, (*os.Root).Stat)
+}
 
 // LstatIn is root.Lstat; see Stat.
-func LstatIn(root *os.Root, name string) (fs.FileInfo, error) { return root.Lstat(name) }
+func LstatIn(root *os.Root, name string) (fs.FileInfo, error) {
+	return InParent(root, name, (*os.Root).Lstat)
+}
 
 // StatOpen is f.Stat; see Stat.
 func StatOpen(f *os.File) (fs.FileInfo, error) { return f.Stat() }

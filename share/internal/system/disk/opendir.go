@@ -28,7 +28,7 @@ func (d *OpenDir) Enter(root *os.Root, local string) (in *os.Root, name string, 
 		return root, name, nil
 	}
 	if d.root == nil {
-		d.root, err = root.OpenRoot(dir + ".") // without the dot, it would wait for a FIFO at that path
+		d.root, err = OpenRootIn(root, dir+".") // without the dot, it would wait for a FIFO at that path
 	}
 	return d.root, name, err
 }
@@ -43,7 +43,7 @@ func (d *OpenDir) callInParents(root *os.Root, a, b string, fn func(dirA int, a 
 	if err != nil {
 		return err
 	}
-	dirB, err := root.OpenFile(path.Dir(b), os.O_RDONLY|OpenNonblock, 0)
+	dirB, err := OpenFileIn(root, path.Dir(b), os.O_RDONLY|OpenNonblock)
 	if err != nil {
 		return err
 	}

@@ -98,29 +98,35 @@ func (r *Rules) excludesEntry(in dirRules, local string, dir bool) bool {
 }
 
 func (r *Rules) readDirRules(dir string) dirRules {
+	var levels Descent
+	defer levels.Close()
+	return r.readRulesFromTop(&levels, dir)
+}
+
+func (r *Rules) readRulesFromTop(levels *Descent, dir string) dirRules {
 	rules, known := r.dirs[dir]
 	if known {
 		return rules
 	}
 	if dir != "." {
-		rules = r.readDirRules(path.Dir(dir))
+		rules = r.readRulesFromTop(levels, path.Dir(dir))
 		isSpared := r.isSpared != nil && r.isSpared(dir)
 		rules.excluded = rules.excluded || (!isSpared && r.excludesEntry(rules, dir, true))
 	}
 	if !rules.excluded && rules.err == nil {
-		rules.err = r.addOwnRules(&rules, dir)
+		rules.err = r.addOwnRules(levels, &rules, dir)
 	}
 	r.dirs[dir] = rules
 	return rules
 }
 
 // addOwnRules adds the rules of the files in dir to those that it has inherited.
-func (r *Rules) addOwnRules(rules *dirRules, dir string) error {
+func (r *Rules) addOwnRules(levels *Descent, rules *dirRules, dir string) error {
 	base := ""
 	if dir != "." {
 		base = dir + "/"
 	}
-	entries, err := r.listEntries(path.Clean(r.walker.moved.findOnDisk(base)))
+	entries, err := r.listEntries(levels, path.Clean(r.walker.moved.findOnDisk(base)))
 	if err != nil {
 		return fmt.Errorf("%w: %w", report.ErrIgnoreFile, err)
 	}
@@ -146,15 +152,22 @@ func (r *Rules) addOwnRules(rules *dirRules, dir string) error {
 
 // listEntries returns the names in dir. It returns none if dir is no directory, or is closed to this user, because no file can be
 // found in it then.
-func (r *Rules) listEntries(dir string) ([]string, error) {
-	if info, err := r.walker.Root.Stat(dir); err != nil || !info.IsDir() {
+func (r *Rules) listEntries(levels *Descent, dir string) ([]string, error) {
+	in, name := levels.Locate(r.walker.Root, dir)
+	info, err := in.Lstat(name)
+	if err == nil && !info.IsDir() { // a link may lead to one
+		in, name = r.walker.Root, dir
+		info, err = in.Stat(name)
+	}
+	if err != nil || !info.IsDir() {
 		return nil, nil
 	}
+
 	read := ReadNames
 	if r.Names != nil {
 		read = r.Names.ReadNames
 	}
-	entries, err := read(r.walker.Root, dir)
+	entries, err := read(in, name)
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

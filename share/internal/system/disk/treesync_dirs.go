@@ -86,7 +86,7 @@ func syncDiskOnce(dir *os.File, device uint64, synced map[uint64]bool) error {
 
 // withOpenDir calls fn with a directory and its device, unless the directory has left or may not be read.
 func (t *TreeSync) withOpenDir(dir string, fn func(f *os.File, device uint64) error) error {
-	f, err := t.root.OpenFile(dir+"/.", os.O_RDONLY|OpenNonblock, 0) // without the dot, it would open any kind of file
+	f, err := OpenFileIn(t.root, dir+"/.", os.O_RDONLY|OpenNonblock) // without the dot, it would open any kind of file
 	if err != nil {
 		if hasDirLeft(err) || errors.Is(err, fs.ErrPermission) {
 			return nil

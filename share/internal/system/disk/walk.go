@@ -584,7 +584,7 @@ func NamesIn(root *os.Root, dir string) []string {
 // ReadNames returns the sorted names of the entries of a directory in root, in the Unicode form of the disk. It returns each
 // name once, although the system may list an entry twice if it is replaced meanwhile.
 func ReadNames(root *os.Root, dir string) ([]string, error) {
-	d, err := root.Open(dir)
+	d, err := OpenFileIn(root, dir, os.O_RDONLY)
 	if err != nil {
 		return nil, err
 	}

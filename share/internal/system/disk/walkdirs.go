@@ -54,7 +54,7 @@ func (w *Walker) openDir(dir string, seen Identity) (_ *os.Root, now Identity, _
 		in.Close()
 	}
 
-	in, err := w.Root.OpenRoot(dir)
+	in, err := OpenRootIn(w.Root, dir)
 	return in, Identity{}, err
 }
 
