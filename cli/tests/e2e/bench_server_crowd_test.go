@@ -49,19 +49,51 @@ func makeKeys(files int) (keys []mh.Multihash) {
 	return keys
 }
 
+// sampledDevices is how many of the last devices of runRealDevices are dialled later.
+const sampledDevices = 3
+
+const unreachableLine = "unreachable:"
+
+// dialDevices prints a line for each device of the task that it can't reach by its ID.
+func dialDevices(ctx context.Context, task crowdTask, cfg node.Config) error {
+	n, err := node.New(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	defer n.Close()
+	go n.Run(ctx) // Close ends it
+	n.WaitDHT(ctx)
+
+	for _, text := range task.Dial {
+		id, err := peer.Decode(text)
+		if err != nil {
+			return err
+		}
+		if err := n.Connect(ctx, peer.AddrInfo{ID: id}); err != nil {
+			fmt.Println(unreachableLine, err)
+		}
+	}
+	return nil
+}
+
 // runRealDevices runs peers of package node, which announce keys but serve no files.
 func runRealDevices(ctx context.Context, task crowdTask, cfg node.Config) error {
 	cfg.NoBrowsers = true
 	cfg.Log = slog.New(slog.NewTextHandler(lossLog{}, nil))
 	var running sync.WaitGroup
-	for range task.Peers {
+	for i := range task.Peers {
 		n, err := node.New(ctx, cfg)
 		if err != nil {
 			return err
 		}
 		running.Go(func() { n.Run(ctx) })
 
-		n.WaitDHT(ctx) // so a busy machine slows the arrivals down
+		n.WaitDHT(ctx)                      // so a busy machine slows the arrivals down
+		if i >= task.Peers-sampledDevices { // they share nothing, because an announcement would also bring their addresses
+			fmt.Printf(`{"event":"sample","peer_id":%q}`+"\n", n.ID())
+			continue
+		}
+
 		keys := makeKeys(task.Names)
 		running.Go(func() {
 			n.ResetProviding(ctx, slices.Values(keys))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/tests/e2e/lab"
@@ -18,6 +19,7 @@ type loadedServer struct {
 	process *lab.Process
 	address string // with its ID
 	homes   int
+	sample  []string // IDs of real devices
 }
 
 // smallServerMiB gives a server the fewest places.
@@ -28,9 +30,13 @@ func startLoadedServer(x *trial, memoryMiB int64) *loadedServer {
 	s := &loadedServer{trial: x, inet: lab.NewNetwork(x).Internet(), server: lab.NewPeer(x)}
 	s.server.Netns = s.inet.PublicHost("boot", "44.0.0.10")
 	s.server.Env = []string{fmt.Sprintf("GOMEMLIMIT=%dMiB", memoryMiB)}
-	s.process = s.server.Serve(x, "bootstrap", "--no-lan", "--listen", "4001")
+	s.start()
 	s.address = "/ip4/44.0.0.10/tcp/4001/p2p/" + s.process.ID()
 	return s
+}
+
+func (s *loadedServer) start() {
+	s.process = s.server.Serve(s, "bootstrap", "--no-lan", "--listen", "4001")
 }
 
 // addHome returns a host behind a router with an address of its own.
@@ -49,6 +55,9 @@ func (s *loadedServer) addDevices(host, role string, count int64) *lab.Process {
 	s.Cleanup(func() { p.Cmd.Process.Kill() })
 
 	for e := range p.Events {
+		if e.Text("event") == "sample" {
+			s.sample = append(s.sample, e.Text("peer_id"))
+		}
 		if e.Text("event") == "ready" {
 			return p
 		}
@@ -87,6 +96,34 @@ func (s *loadedServer) checkDownload(from, to *lab.Peer) {
 	lab.CheckSame(s, filepath.Join(from.Dir, "file"), filepath.Join(to.Dir, "file"))
 }
 
+// countUnreachable lets a newcomer dial the sample by its IDs.
+func (s *loadedServer) countUnreachable() float64 {
+	task, _ := json.Marshal(crowdTask{Bootstrap: s.address, Dial: s.sample})
+	c := lab.RoleCommand(s, s.addHome(lab.Router{}), "dial-devices")
+	c.Env = append(c.Env, crowdTaskVariable+"="+string(task))
+
+	out, err := c.CombinedOutput()
+	if err != nil || len(s.sample) == 0 {
+		s.Fatalf("dialling %d devices: %v\n%s", len(s.sample), err, out)
+	}
+	return float64(strings.Count(string(out), unreachableLine))
+}
+
+// restart returns when so many devices have a place again.
+func (s *loadedServer) restart(devices int64) {
+	s.process.End(s, syscall.SIGTERM)
+	s.start()
+
+	began := time.Now()
+	for s.readPlaces().Number("taken") < devices {
+		if time.Since(began) > 10*time.Minute {
+			s.Fatalf("after a restart, the places are %v, want %d", s.readPlaces(), devices)
+		}
+		lab.Pause(s.Context(), time.Second)
+	}
+	s.note("until the real devices are back after a restart", "%.0f s", time.Since(began).Seconds())
+}
+
 var strictRouter = lab.Router{Mapping: lab.Symmetric}
 
 // rowServer gives a server of 2 GiB 10,000 devices, of which 2,000 are real, and half are behind one address.
@@ -99,7 +136,7 @@ func rowServer(x *trial) {
 		if i%2 == 1 {
 			host = s.addHome(strictRouter)
 		}
-		crowds = append(crowds, s.addDevices(host, "real-devices", x.scaled(200, 2)), s.addDevices(host, "light-devices", x.scaled(800, 8)))
+		crowds = append(crowds, s.addDevices(host, "real-devices", x.scaled(200, 14)), s.addDevices(host, "light-devices", x.scaled(800, 8)))
 	}
 
 	ann := s.addNewcomer()
@@ -115,6 +152,10 @@ func rowServer(x *trial) {
 	x.hardLimit("refusals", float64(places.Number("refusals")), 0, "")
 	x.hardLimit("devices that were dropped", countDropped(crowds...), 0, "")
 	x.atMost("RSS of the server at the peak", float64(s.process.MemoryPeak(x))/lab.MiB, 2048, "MiB")
+
+	x.hardLimit("devices of the sample that can't be reached", s.countUnreachable(), 0, "")
+	s.restart(x.scaled(10, 2)*x.scaled(200, 14) + 1) // light devices never dial again
+	x.hardLimit("the same after a restart", s.countUnreachable(), 0, "")
 	x.endOnlyRound()
 }
 

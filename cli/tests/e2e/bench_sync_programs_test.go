@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"testing"
 	"time"
 
 	"github.com/p2pshare/p2pshare/cli/tests/e2e/lab"
@@ -35,12 +36,14 @@ func (l *syncLine) limitRate(rate string) {
 	}
 }
 
-// countBytes returns the size of all packets so far, in both directions.
-func (l *syncLine) countBytes() (sum int64) {
-	const counters = "/sys/class/net/eth0/statistics/"
-	for word := range strings.FieldsSeq(l.network.RunIn(l.hosts[0], "cat", counters+"tx_bytes", counters+"rx_bytes")) {
+func (l *syncLine) countBytes() int64 { return countDeviceBytes(l, l.network, l.hosts[0], "eth0") }
+
+// countDeviceBytes returns the size of all packets of a network device so far, in both directions.
+func countDeviceBytes(t testing.TB, network *lab.Network, host, device string) (sum int64) {
+	counters := "/sys/class/net/" + device + "/statistics/"
+	for word := range strings.FieldsSeq(network.RunIn(host, "cat", counters+"tx_bytes", counters+"rx_bytes")) {
 		n, err := strconv.ParseInt(word, 10, 64)
-		lab.NoError(l, err)
+		lab.NoError(t, err)
 		sum += n
 	}
 	return sum

@@ -70,6 +70,14 @@ var rows = []struct {
 	{"many", rowMany},
 	{"many-tiny", rowManyTiny},
 	{"tiny", rowTiny},
+	{"interfaces-small", rowInterfaces(0, oneSmallFile)},
+	{"interfaces-large", rowInterfaces(0, oneLargeFile)},
+	{"interfaces-files", rowInterfaces(0, smallFileSet(2000), smallFileSet(20_000))},
+	{"interfaces-deep", rowInterfaces(0, deepTree)},
+	{"interfaces-far-small", rowInterfaces(interfacesTrip, oneSmallFile)},
+	{"interfaces-far-large", rowInterfaces(interfacesTrip, oneLargeFile)},
+	{"interfaces-far-files", rowInterfaces(interfacesTrip, smallFileSet(2000), smallFileSet(20_000))},
+	{"interfaces-far-deep", rowInterfaces(interfacesTrip, deepTree)},
 	{"text-20", rowText(20, 1.05)},
 	{"text-100", rowText(100, 1.2)},
 	{"text-300", rowText(300, 1.3)},
@@ -157,7 +165,8 @@ func TestTransfer(t *testing.T) {
 			t.Parallel()
 			family, _, _ := strings.Cut(row.name, "-")
 			onlyMeasures := slices.Contains(variants, row.name) || family == "house" || family == "swarm"
-			if onlyMeasures {
+			repeatsInterfaces := family == "interfaces" && row.name != "interfaces-deep"
+			if onlyMeasures || repeatsInterfaces {
 				testset.SoakOnly(t, "only measures")
 			}
 			x := &trial{TB: t, row: row.name, more: func() bool { return false }}

@@ -83,8 +83,9 @@ const crowdTaskVariable = "P2PSHARE_TEST_CROWD"
 // crowdTask describes the peers that a role runs or searches for.
 type crowdTask struct {
 	Bootstrap, Dir string
-	First, Peers   int // the number of the first peer, and how many there are
-	Names          int // for each peer
+	First, Peers   int      // the number of the first peer, and how many there are
+	Names          int      // for each peer
+	Dial           []string // IDs of peers
 }
 
 func (c crowdTask) nameOf(peer, file int) share.Name {

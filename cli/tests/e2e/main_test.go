@@ -47,10 +47,14 @@ var roles = map[string]func() error{
 	"household":        runCrowdRole(runHousehold),
 	"real-devices":     runCrowdRole(runRealDevices),
 	"light-devices":    runCrowdRole(runLightDevices),
+	"dial-devices":     runCrowdRole(dialDevices),
 	"depart":           runCrowdRole(announceAndDepart),
 	"await-names":      runCrowdRole(awaitNames),
 	"find-names":       runCrowdRole(findNames),
 	"tunnel":           tunnelRole,
+	"library-download": runLibraryRole(downloadByLibrary),
+	"library-fs":       runLibraryRole(copyFileSystem),
+	"plain-dav":        servePlainDAV,
 }
 
 var builtProgram = flag.String("program", "", "absolute path of a built p2pshare to test; empty: build it")
