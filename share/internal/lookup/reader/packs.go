@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
@@ -26,6 +27,8 @@ const (
 	recentGroups = 4 * packs.PackSize / content.GroupSize
 	// wholePackAt is the download that takes all the rest of a pack. Reading one file needs fewer.
 	wholePackAt = 5
+	// bulkReadFrom is the number of chunk groups from which a reader may count as reading whole packs.
+	bulkReadFrom = packs.PackSize / content.GroupSize
 	// packDownloadsMax keeps the packs that are on their way within the smallest cache.
 	packDownloadsMax = CacheMaxMin / packs.PackSize / 2
 )
@@ -42,6 +45,9 @@ type packFiles struct {
 	listing *Reader
 	recent  *lru.Cache[groupOfPack, []byte]
 	slots   chan struct{} // one token for each running download
+
+	// These count the different chunk groups that were downloaded, and those of them that were read.
+	downloaded, used atomic.Int64
 
 	mu      sync.Mutex
 	byName  map[packs.Name]*packFile // guarded by mu
@@ -60,6 +66,7 @@ type packFile struct {
 	isRemote  bool        // this machine does not have it intact
 	downloads int
 	lost      map[int64]bool // chunk groups that no member has
+	unused    map[int64]bool // chunk groups that were downloaded, and not read yet
 }
 
 func (op *Opener) openPackFiles(ctx context.Context, dir Resolved, o Options) (*packFiles, error) {
@@ -163,7 +170,7 @@ func (p *packFiles) findOrAddPack(name packs.Name) *packFile {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.byName[name] == nil {
-		p.byName[name] = &packFile{lost: map[int64]bool{}, turn: make(chan struct{}, 1)}
+		p.byName[name] = &packFile{lost: map[int64]bool{}, unused: map[int64]bool{}, turn: make(chan struct{}, 1)}
 	}
 	return p.byName[name]
 }
@@ -195,9 +202,11 @@ func (p *packFiles) readRemoteGroup(ctx context.Context, f *packFile, span conte
 
 		wanted := span
 		f.downloads++
-		if f.downloads == wholePackAt {
+		if f.downloads == wholePackAt || p.readsWholePacks() {
 			wanted = content.Span{Count: content.GroupCount(f.entry.Size)}
 		}
+		p.countDownload(f, e, wanted)
+
 		missing, err := p.download(ctx, e, f.entry.Size, wanted)
 		if err != nil && !p.isLostByMembers(err) {
 			return err
@@ -206,7 +215,32 @@ func (p *packFiles) readRemoteGroup(ctx context.Context, f *packFile, span conte
 			f.lost[index] = true
 		}
 	}
+
+	if f.unused[span.First] {
+		delete(f.unused, span.First)
+		p.used.Add(1)
+	}
 	return nil
+}
+
+// readsWholePacks reports whether nearly all that was downloaded was also read. Each part of a pack would then cost round trips in vain.
+func (p *packFiles) readsWholePacks() bool {
+	used := p.used.Load()
+	return used >= bulkReadFrom && 8*used >= 7*p.downloaded.Load()
+}
+
+// countDownload is called before a span of a pack is downloaded into its cache entry.
+func (p *packFiles) countDownload(f *packFile, e *cacheEntry, span content.Span) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+
+	for i := span.First; i < span.End(); i++ {
+		isCached := e.live != nil && e.live.HasGroup(i)
+		if !isCached && !f.unused[i] {
+			f.unused[i] = true
+			p.downloaded.Add(1)
+		}
+	}
 }
 
 // errLostPart concerns only the files with that part.
