@@ -56,7 +56,7 @@ type cache struct {
 	used    int64
 	order   list.List // cachedGroup values, the least recently read first
 	entries map[content.ID]*cacheEntry
-	idle    list.List                // the entries without users whose metadata may be loaded, the least recently used first
+	idle    list.List                // the unused entries that may still have their metadata in memory, the oldest first
 	working map[*session]*cacheEntry // the sessions that run, or wait for a slot
 }
 

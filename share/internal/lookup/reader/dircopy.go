@@ -31,7 +31,7 @@ const (
 	arrivalWait = 5 * time.Second
 )
 
-// dirCopies has the directories whose files were downloaded lately. The zero value is ready, and safe for concurrent use.
+// dirCopies records from which directories readers have lately downloaded files. The zero value is ready, and safe for concurrent use.
 type dirCopies struct {
 	mu     sync.Mutex
 	recent []*openedDir // the most recently used last

@@ -58,7 +58,7 @@ func entriesFrom(r io.ReadSeeker, size int64, p string) iter.Seq2[names.Entry, e
 	}
 }
 
-// From yields the entries whose path is p or sorts after it.
+// From yields the entries of a listing, beginning at the path p.
 func From(r io.ReadSeeker, size int64, p names.Path) iter.Seq2[names.Entry, error] {
 	return entriesFrom(r, size, string(p))
 }

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// openWithoutLinks opens a directory, whose path ends in a slash. It returns nil if there is a link on the way, and after any error.
+// openWithoutLinks opens dir, which must end in a slash. It returns nil if the path has a link, and after any error.
 //
 // No descriptor can be turned into an os.Root. So it opens the directory by its whole path, which may lead anywhere, and accepts it
 // only if the system finds the same one below root.
