@@ -45,6 +45,7 @@ type packFiles struct {
 	listing *Reader
 	recent  *lru.Cache[groupOfPack, []byte]
 	slots   chan struct{} // one token for each running download
+	ahead   aheadQueue
 
 	// These count the different chunk groups that were downloaded, and those of them that were read.
 	downloaded, used atomic.Int64
@@ -65,6 +66,8 @@ type packFile struct {
 	entry     names.Entry // zero until it was looked up
 	isRemote  bool        // this machine does not have it intact
 	downloads int
+	failure   error // of the last download that has failed
+	failedAt  time.Time
 	lost      map[int64]bool // chunk groups that no member has
 	unused    map[int64]bool // chunk groups that were downloaded, and not read yet
 }
@@ -86,6 +89,7 @@ func (op *Opener) openPackFiles(ctx context.Context, dir Resolved, o Options) (*
 func (p *packFiles) close() error {
 	p.stop()
 	return p.life.Close(func() error {
+		p.ahead.workers.Wait()
 		if p.sources != nil {
 			p.sources.Close()
 		}
@@ -130,6 +134,7 @@ func (p *packFiles) loadGroup(name packs.Name, span content.Span) (_ []byte, err
 	}
 	defer end(&err)
 
+	asked := time.Now()
 	f := p.findOrAddPack(name)
 	if err := chans.Send(ctx, f.turn, struct{}{}); err != nil {
 		return nil, err
@@ -141,16 +146,11 @@ func (p *packFiles) loadGroup(name packs.Name, span content.Span) (_ []byte, err
 		return group, nil
 	}
 
-	if f.entry.ID.IsZero() {
-		size := p.listing.Size()
-		e, _, err := listing.Find(io.NewSectionReader(p.listing, 0, size), size, name.Path())
-		if err != nil {
-			return nil, err
-		}
-		f.entry = e
+	if f.failedAt.After(asked) { // this read has waited for that download, and shall not wait as long again
+		return nil, f.failure
 	}
-	if f.entry.Path != name.Path() || f.entry.Size > packs.PackSize || !span.In(f.entry.Size) {
-		return nil, errShortPack(name)
+	if err := p.lookUpPack(f, name, span); err != nil {
+		return nil, err
 	}
 
 	buf := new([content.GroupSize]byte)
@@ -164,6 +164,23 @@ func (p *packFiles) loadGroup(name packs.Name, span content.Span) (_ []byte, err
 	group := buf[:content.GroupLen(f.entry.Size, span.First)]
 	p.recent.Add(key, group)
 	return group, nil
+}
+
+// lookUpPack sets f.entry, and checks that the pack has a span.
+func (p *packFiles) lookUpPack(f *packFile, name packs.Name, span content.Span) error {
+	if f.entry.ID.IsZero() {
+		size := p.listing.Size()
+		e, _, err := listing.Find(io.NewSectionReader(p.listing, 0, size), size, name.Path())
+		if err != nil {
+			return err
+		}
+		f.entry = e
+	}
+
+	if f.entry.Path != name.Path() || f.entry.Size > packs.PackSize || !span.In(f.entry.Size) {
+		return errShortPack(name)
+	}
+	return nil
 }
 
 func (p *packFiles) findOrAddPack(name packs.Name) *packFile {
@@ -184,35 +201,34 @@ func (p *packFiles) readLocalGroup(ctx context.Context, pack names.Entry, index 
 	return h.Size() == pack.Size && h.ReadGroup(index, buf) == nil
 }
 
-func (p *packFiles) readRemoteGroup(ctx context.Context, f *packFile, span content.Span, buf *[content.GroupSize]byte) error {
+// acquireEntry returns the cache entry of a pack, which the caller must release.
+func (p *packFiles) acquireEntry(f *packFile) (*cacheEntry, error) {
 	e, err := p.opener.cache.acquireEntry(f.entry.ID)
+	if err != nil {
+		return nil, err
+	}
+
+	e.loadMetadata()
+	if e.hasOtherSize(f.entry.Size) {
+		p.opener.cache.releaseEntry(e)
+		return nil, report.ErrSizeInListing
+	}
+	return e, nil
+}
+
+func (p *packFiles) readRemoteGroup(ctx context.Context, f *packFile, span content.Span, buf *[content.GroupSize]byte) error {
+	e, err := p.acquireEntry(f)
 	if err != nil {
 		return err
 	}
 	defer p.opener.cache.releaseEntry(e)
-	e.loadMetadata()
-	if e.hasOtherSize(f.entry.Size) {
-		return report.ErrSizeInListing
-	}
 
 	for e.readGroup(span.First, buf) == nil { // a small cache may have dropped it again
 		if f.lost[span.First] {
 			return errLostPart
 		}
-
-		wanted := span
-		f.downloads++
-		if f.downloads == wholePackAt || p.readsWholePacks() {
-			wanted = content.Span{Count: content.GroupCount(f.entry.Size)}
-		}
-		p.countDownload(f, e, wanted)
-
-		missing, err := p.download(ctx, e, f.entry.Size, wanted)
-		if err != nil && !p.isLostByMembers(err) {
+		if err := p.downloadAtLeast(ctx, f, e, span); err != nil {
 			return err
-		}
-		for _, index := range missing {
-			f.lost[index] = true
 		}
 	}
 
@@ -231,16 +247,41 @@ func (p *packFiles) readsWholePacks() bool {
 
 // countDownload is called before a span of a pack is downloaded into its cache entry.
 func (p *packFiles) countDownload(f *packFile, e *cacheEntry, span content.Span) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-
 	for i := span.First; i < span.End(); i++ {
-		isCached := e.live != nil && e.live.HasGroup(i)
-		if !isCached && !f.unused[i] {
+		if !e.hasGroup(i) && !f.unused[i] {
 			f.unused[i] = true
 			p.downloaded.Add(1)
 		}
 	}
+}
+
+func (e *cacheEntry) hasGroup(index int64) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.live != nil && e.live.HasGroup(index)
+}
+
+// downloadAtLeast downloads spans of a pack, or all of it. Chunk groups that the members lack are marked as lost, and are no error.
+func (p *packFiles) downloadAtLeast(ctx context.Context, f *packFile, e *cacheEntry, spans ...content.Span) error {
+	f.downloads++
+	if f.downloads == wholePackAt || p.readsWholePacks() {
+		spans = []content.Span{{Count: content.GroupCount(f.entry.Size)}}
+	}
+	for _, span := range spans {
+		p.countDownload(f, e, span)
+	}
+
+	missing, err := p.download(ctx, e, f.entry.Size, spans)
+	if err != nil && !p.isLostByMembers(err) {
+		f.failure = err
+		f.failedAt = time.Now()
+		return err
+	}
+
+	for _, index := range missing {
+		f.lost[index] = true
+	}
+	return nil
 }
 
 // errLostPart concerns only the files with that part.
@@ -260,8 +301,8 @@ func (e *cacheEntry) hasOtherSize(size int64) bool {
 	return e.live != nil && e.live.Size() != size
 }
 
-// download puts a span of a pack into the cache. With an error, it returns the chunk groups that have not arrived.
-func (p *packFiles) download(ctx context.Context, e *cacheEntry, size int64, span content.Span) (missing []int64, _ error) {
+// download puts spans of a pack into the cache. With an error, it returns the chunk groups that have not arrived.
+func (p *packFiles) download(ctx context.Context, e *cacheEntry, size int64, spans []content.Span) (missing []int64, _ error) {
 	select {
 	case p.slots <- struct{}{}:
 		defer func() { <-p.slots }()
@@ -277,15 +318,17 @@ func (p *packFiles) download(ctx context.Context, e *cacheEntry, size int64, spa
 	defer stalled.Stop()
 
 	sink := &spanSink{cacheEntry: e, onGroup: func() { stalled.Reset(p.stall) }, onEnd: func() { end(errIdle) }}
-	for i := span.First; i < span.End(); i++ {
-		sink.missing = append(sink.missing, i)
+	for _, span := range spans {
+		for i := span.First; i < span.End(); i++ {
+			sink.missing = append(sink.missing, i)
+		}
 	}
 
 	sources := p.openSources()
 	f := &fetch.Fetch{Sources: sources, Meter: sources.Meter, Dials: p.ctx, ID: e.id, Size: size, TrustsSize: true, Sink: sink, OnDemand: true}
 	f.Opened = func() {
 		sink.dropMissing(f.Have.Has)
-		f.Focus([]content.Span{span})
+		f.Focus(spans)
 	}
 
 	_, err := f.Run(ctx)
@@ -310,7 +353,7 @@ func (p *packFiles) openSources() *fetch.SourceSet {
 	return p.sources
 }
 
-// spanSink is a cache entry that reports when it has got a span.
+// spanSink is a cache entry that reports when it has got its spans.
 type spanSink struct {
 	*cacheEntry
 	onGroup, onEnd func()

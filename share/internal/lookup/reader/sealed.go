@@ -177,7 +177,12 @@ func (p *Packed) OpenFile(e VersionEntry) *io.SectionReader {
 	if p.head.Kind == names.KindFile {
 		e.link = p.Tree.Whole().Link
 	}
-	return p.Tree.OpenFile(e.link)
+
+	file := p.Tree.OpenFile(e.link)
+	if file.Size() <= aheadFrom {
+		return file
+	}
+	return io.NewSectionReader(&largeFile{version: p, link: e.link, plain: file}, 0, file.Size())
 }
 
 // ListPacks returns the packs of the version, if they are those that its head names.

@@ -497,3 +497,23 @@ func BenchmarkCut(b *testing.B) {
 		listCuts(testSecrets, data)
 	}
 }
+
+func TestFindPartsYieldsEachPartForOneRange(t *testing.T) {
+	const size = 6 << 20
+	tree := newHistory(t).seal(folder{"film": sharetest.Bytes(size, "film")}, nil).open(t)
+	file, _, _, _ := tree.FindFile("film")
+
+	var at int64
+	for from := int64(0); from < size; from += 300_000 {
+		for part := range tree.FindParts(file.Link, from, from+300_000) {
+			plain := readAll(t, io.NewSectionReader(tree.OpenFile(file.Link), at, part.Size))
+			if at < from || at >= from+300_000 || content.Root(plain) != part.ID {
+				t.Fatalf("the range from %d has a part that does not begin at %d", from, at)
+			}
+			at += part.Size
+		}
+	}
+	if at != size {
+		t.Errorf("the parts have %d bytes", at)
+	}
+}

@@ -113,6 +113,31 @@ func (r streamReader) ReadAt(p []byte, offset int64) (n int, _ error) {
 	return n, nil
 }
 
+// FindParts yields the parts of a file that begin in a range of its bytes, in order. It reads only the nodes above them, and stops at
+// one that it can't read.
+func (t *Tree) FindParts(file Link, from, to int64) iter.Seq[Link] {
+	return func(yield func(Link) bool) { t.yieldParts(file, from, to, yield) }
+}
+
+func (t *Tree) yieldParts(l Link, from, to int64, yield func(Link) bool) (goesOn bool) {
+	switch {
+	case to <= 0 || from >= l.Size:
+		return true
+	case l.Level == 0:
+		return from > 0 || yield(l)
+	}
+
+	children, err := t.readNode(l)
+	for _, child := range children {
+		if !t.yieldParts(child, from, to, yield) {
+			return false
+		}
+		from -= child.Size
+		to -= child.Size
+	}
+	return err == nil
+}
+
 // readStream returns the bytes of a stream that a part of level 0 has.
 func (t *Tree) readStream(l Link, s stream) ([]byte, error) {
 	plain, err := t.readPart(l)
