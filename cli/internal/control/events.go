@@ -79,7 +79,7 @@ func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) {
 	})
 	every(offersEvery, api.Changed(out, "follow", func() any { return &Following{describeFollowedDirs(s.cfg.Library)} }))
 	every(offersEvery, api.Changed(out, "sync", func() any { return &Syncing{describeSyncedDirs(s.cfg.Library, s.reach)} }))
-	every(offersEvery, api.Changed(out, "activity", func() any { return s.jobs.DescribeActivity() }))
+	every(transfersEvery, api.Changed(out, "activity", func() any { return s.jobs.DescribeActivity() }))
 	every(linksEvery, api.Changed(out, "links", func() any { return &links.LinksNow{Links: s.links.Lines()} }))
 	every(offersEvery, api.Changed(out, "offers", func() any { return &offers.OffersNow{Offers: s.offers.Lines(s.cfg.Library.Offers())} }))
 	every(offersEvery, api.Changed(out, "inbox", func() any { return &offers.OffersNow{Offers: s.offers.Lines(s.cfg.Library.Inbox())} }))
