@@ -33,6 +33,7 @@ var interfaces = []struct {
 	{"a ZIP archive", (*interfaceCell).runArchive, true},
 	{"the drive", (*interfaceCell).runDrive, true},
 	{"a guest's link", (*interfaceCell).runLink, true},
+	{"a guest's encrypted download", (*interfaceCell).runEncryptedLink, false},
 	{"send", (*interfaceCell).runSend, true},
 	{"follow", (*interfaceCell).runFollow, true},
 	{"sync", (*interfaceCell).runSync, true},
@@ -244,8 +245,34 @@ func (c *interfaceCell) runLink() {
 	c.saveArchive("-u", "x:"+code, address)
 }
 
+// runEncryptedLink begins when the page shows its button.
+func (c *interfaceCell) runEncryptedLink() {
+	const button = `[...document.querySelectorAll('main button')].find(b => b.textContent === 'Download')`
+	sending := c.keep(c.ann.Start(c, "send", c.set, "--link"))
+
+	b := lab.StartChromiumIn(c, c.bobHost)
+	b.SaveTo(c.bob.Dir)
+	b.Open(sending.Await(c, "the link", func(e lab.Event) bool { return e.Text("link") != "" }).Text("link"))
+	b.Await("the encrypted download", button)
+
+	c.measure(func() {
+		b.Run(button + `.click()`)
+		select {
+		case <-b.Saves():
+		case <-time.After(10 * time.Minute):
+			c.Fatal("the browser saves nothing")
+		}
+	})
+	b.Open("about:blank")
+	c.unpackArchive()
+}
+
 func (c *interfaceCell) saveArchive(request ...string) {
 	c.measure(func() { c.runCurl(append(request, "-o", "set.zip")...) })
+	c.unpackArchive()
+}
+
+func (c *interfaceCell) unpackArchive() {
 	c.runOnBob(exec.Command("unzip", "-q", "set.zip", "-d", "set"))
 	if inner := filepath.Join(c.saved, "set"); lab.Exists(inner) {
 		c.saved = inner
