@@ -13,7 +13,7 @@ import (
 )
 
 // Version is the version of this source code. CHANGELOG.md has a section for it.
-const Version = "0.7.0"
+const Version = "0.8.0"
 
 // stamped is the result of programVersion in a release. The linker sets it; see package release.
 var stamped string
