@@ -123,8 +123,8 @@ func (x *Index) Resolve(ctx context.Context, group string, name share.Name) ([]s
 	if err != nil {
 		return nil, err
 	}
-	if len(own) > 0 {
-		all, err := x.openMatchingPins(ctx, x.withCompleteVersions(ctx, preferMainNames(own)), matchAny)
+	if own = x.confirmVersions(ctx, preferMainNames(own)); len(own) > 0 {
+		all, err := x.openMatchingPins(ctx, own, matchAny)
 		found := slices.DeleteFunc(slices.Clone(all), func(p share.Indexed) bool { return !p.Sealed.Own })
 		switch {
 		case len(found) > 0:
@@ -137,9 +137,15 @@ func (x *Index) Resolve(ctx context.Context, group string, name share.Name) ([]s
 		return nil, err
 	}
 	found, err := x.findOtherOwnersPins(ctx, group, pins, name)
+	if len(found) > 0 {
+		found, err = x.confirmOpened(ctx, found)
+		if len(found) == 0 && err == nil { // the group must not learn the name
+			err = report.Explainf(share.ErrNotFound, "the group has no such name for this device")
+		}
+	}
 	switch {
 	case len(found) > 0:
-		return x.withCompleteOpened(ctx, found), nil
+		return found, nil
 	case err != nil && group == "":
 		return nil, nil
 	case err != nil:

@@ -162,18 +162,45 @@ func (x *Index) withCompleteVersions(ctx context.Context, pins []share.Indexed) 
 	return complete
 }
 
-// withCompleteOpened is withCompleteVersions for contents that are open already.
-func (x *Index) withCompleteOpened(ctx context.Context, found []share.Indexed) []share.Indexed {
-	for i, p := range found {
-		earlier, _ := x.cfg.Coord.ResolveKnown(ctx, p.Group, p.Sealed.Pin) // after an error, p is tried
-		if len(earlier) != 1 || !earlier[0].IsEarlier {
-			continue
-		}
-		if plain, err := x.Open(ctx, earlier[0]); err == nil && plain.Name.Lookup() == p.Name.Lookup() {
-			found[i] = plain
+// confirmVersions is like withCompleteVersions, but asks the group as for an ordinary name, because the list of a member that
+// has just started is old. It leaves out what is no longer pinned.
+func (x *Index) confirmVersions(ctx context.Context, pins []share.Indexed) (confirmed []share.Indexed) {
+	for _, p := range pins {
+		found, err := x.cfg.Coord.Resolve(ctx, p.Group, p.Name)
+		switch {
+		case len(found) == 1:
+			if found[0].ID == p.ID {
+				found[0].At = p.At // for a second name, only the list has the date of the version
+			}
+			confirmed = append(confirmed, found[0])
+		case !errors.Is(err, share.ErrNotFound):
+			confirmed = append(confirmed, p)
 		}
 	}
-	return found
+	return confirmed
+}
+
+// confirmOpened is confirmVersions for contents that are open already. It also leaves out those whose current version is for
+// other readers, and fails if that can't be opened now.
+func (x *Index) confirmOpened(ctx context.Context, found []share.Indexed) (confirmed []share.Indexed, _ error) {
+	for _, p := range found {
+		known := p
+		known.Name = p.Sealed.Pin
+		known.ID = p.Sealed.ID
+
+		for _, now := range x.confirmVersions(ctx, []share.Indexed{known}) {
+			plain, err := x.Open(ctx, now)
+			switch {
+			case err == nil && plain.Name.Lookup() == p.Name.Lookup():
+				confirmed = append(confirmed, plain)
+			case now.IsEarlier || p.IsEarlier:
+				confirmed = append(confirmed, p)
+			case err != nil && !isForOthers(err):
+				return nil, err
+			}
+		}
+	}
+	return confirmed, nil
 }
 
 // standInWait is the part of listedWait in which the members say which versions they have.

@@ -193,3 +193,29 @@ func TestSealedPinGoesBackToAListedVersion(t *testing.T) {
 		w.expect(ann, exitDone, "get "+first+" -o own")
 	})
 }
+
+// A member's own state is old until the leader has reached it.
+func TestSealedNameIsCurrentOnAMemberThatHasJustStarted(t *testing.T) {
+	testset.Slow(t)
+	tellStory(t, func(w *world) {
+		ann := w.addServer("ann")
+		bob := w.addServer("bob")
+		w.createGroup(ann)
+		w.expect(bob, exitDone, "group join --no-store "+w.invite(ann, "--role reader"))
+		pin := "pin docs --wait --replace --replicas 1 --sealed --recovery-file words --reader " + bob.id
+
+		w.saveFile(ann, "docs/a.txt", "first")
+		w.expect(ann, exitDone, pin)
+		w.expect(bob, exitDone, "get @office/docs")
+
+		w.expect(bob, exitDone, "stop")
+		w.saveFile(ann, "docs/a.txt", "second")
+		w.expect(ann, exitDone, pin)
+		time.Sleep(time.Minute) // the leader calls an absent member less and less often
+		w.expect(bob, exitDone, "get @office/docs")
+
+		w.launchDaemon(bob)
+		w.expect(bob, exitDone, "get @office/docs")
+		w.expectText(bob, "docs/a.txt", "second")
+	})
+}
