@@ -149,8 +149,8 @@ func (l *Library) FindDates(ctx context.Context, w names.What, o OpenOptions) re
 	return dates // zero after Close
 }
 
-// Modes is like Times, but its first function returns the permissions that a copy of a file may have at most, so that it
-// is not more open than the original. They are 0777 if m is not shared by this peer.
-func (l *Library) Modes(m Meant) (of func(names.Path) fs.FileMode, end func()) {
-	return l.opener.Modes(m)
+// Modes is like FetchTimes, but its first function returns the permissions that a copy of a file may have at most, so that it
+// is not more open than the original. They are 0777 if they are unknown.
+func (l *Library) Modes(ctx context.Context, m Meant) (of func(names.Path) fs.FileMode, end func()) {
+	return l.opener.Modes(ctx, m)
 }

@@ -201,7 +201,7 @@ func (g *Gateway) yieldItemEntries(r *http.Request, c archiveItem, o share.OpenO
 	m := c.meant
 	timeOf, end := g.cfg.Library.FetchTimes(r.Context(), m)
 	defer end()
-	modeOf, endModes := g.cfg.Library.Modes(m)
+	modeOf, endModes := g.cfg.Library.Modes(r.Context(), m)
 	defer endModes()
 	if m.Kind != share.KindDir {
 		size, err := g.contentSize(r, m, o)

@@ -22,6 +22,31 @@ import (
 	"github.com/p2pshare/p2pshare/share/content"
 )
 
+func TestArchiveOfAnotherPeersFolderKeepsAFilePrivate(t *testing.T) {
+	ann := startPeer(t)
+	dir := filepath.Join(ann.dir, "home")
+	modes := map[string]fs.FileMode{"key": 0o600, "notes": 0o644}
+	err := errors.Join(os.Mkdir(dir, 0o755), os.Chmod(dir, 0o755))
+	for name, mode := range modes {
+		err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), []byte(name), mode), os.Chmod(filepath.Join(dir, name), mode))
+	}
+	s, addErr := ann.lib.Add(t.Context(), dir, share.AddOptions{})
+	if err := errors.Join(err, addErr); err != nil {
+		t.Fatal(err)
+	}
+
+	_, whole, err := startPeer(t, ann).get(t, "GET", "/b3/"+s.ID.Hex()+"?format=zip")
+	archive, zipErr := zip.NewReader(bytes.NewReader(whole), int64(len(whole)))
+	if err := errors.Join(err, zipErr); err != nil || len(archive.File) != len(modes) {
+		t.Fatalf("the archive has %d bytes: %v", len(whole), err)
+	}
+	for _, f := range archive.File {
+		if f.Mode().Perm() != modes[f.Name] {
+			t.Errorf("%s has the mode %s", f.Name, f.Mode())
+		}
+	}
+}
+
 // An archive must contain valid dates, must be readable as a stream, and must be resumable.
 func TestArchiveIsReadAsAStreamAndGoesOn(t *testing.T) {
 	p := startPeer(t)

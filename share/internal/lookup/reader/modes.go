@@ -1,22 +1,29 @@
 package reader
 
 import (
+	"context"
+	"io"
 	"io/fs"
 	"os"
 	"path"
 
 	"github.com/p2pshare/p2pshare/share/internal/store/listing"
+	"github.com/p2pshare/p2pshare/share/internal/system/disk"
 	"github.com/p2pshare/p2pshare/share/names"
 )
 
-// Modes is like Times, but of(path) returns the permissions that a copy of the file may have at most. They exclude
+// Modes is like FetchTimes, but of(path) returns the permissions that a copy of the file may have at most. They exclude
 // the users who can't enter the directories above the file, so they also suffice for a copy without these directories.
-// They are 0777 if m is not shared by this peer.
-func (op *Opener) Modes(m Resolved) (of func(names.Path) fs.FileMode, end func()) {
+// They are 0777 if they are unknown, and for a single file that this peer does not share.
+func (op *Opener) Modes(ctx context.Context, m Resolved) (of func(names.Path) fs.FileMode, end func()) {
 	unknown := func(names.Path) fs.FileMode { return fs.ModePerm }
 	r, ok := op.findOwnShare(m)
 	if !ok {
-		return unknown, func() {}
+		list, closer, err := op.openListOfTimes(ctx, m)
+		if err != nil {
+			return unknown, func() {}
+		}
+		return walkModes(func() *listing.AttrsWalk { return listing.WalkAttrsIn(list) }, closer)
 	}
 	if r.Kind != names.KindDir {
 		info, err := os.Stat(r.Path)
@@ -29,8 +36,17 @@ func (op *Opener) Modes(m Resolved) (of func(names.Path) fs.FileMode, end func()
 	if err != nil {
 		return unknown, func() {}
 	}
-	top := visibleBelow(f.DirMode(""))
-	walk := listing.WalkAttrs(f)
+	return walkModes(func() *listing.AttrsWalk { return listing.WalkAttrs(f) }, f)
+}
+
+// walkModes returns the results of Modes for a list of attributes.
+func walkModes(beginWalk func() *listing.AttrsWalk, list io.Closer) (of func(names.Path) fs.FileMode, end func()) {
+	toTop := beginWalk()
+	toTop.Of(disk.AttrsRoot)
+	top := visibleBelow(toTop.DirMode(disk.AttrsRoot))
+	toTop.Stop()
+
+	walk := beginWalk()
 	of = func(p names.Path) fs.FileMode {
 		mode := top
 		if a := walk.Of(p); a.Path != "" {
@@ -43,7 +59,7 @@ func (op *Opener) Modes(m Resolved) (of func(names.Path) fs.FileMode, end func()
 	}
 	return of, func() {
 		walk.Stop()
-		f.Close()
+		list.Close()
 	}
 }
 

@@ -72,6 +72,13 @@ func WalkAttrs(f *File) *AttrsWalk {
 	return w
 }
 
+// WalkAttrsIn is like WalkAttrs for attributes that are not in a File.
+func WalkAttrsIn(attrs *io.SectionReader) *AttrsWalk {
+	w := &AttrsWalk{}
+	w.next, w.stop = iter.Pull2(disk.ReadAttrs(io.NewSectionReader(attrs, 0, attrs.Size())))
+	return w
+}
+
 // SeekAttrs is like WalkAttrs, but Of reads only a small part of a long file if the paths are far apart. DirMode
 // must not be called.
 func SeekAttrs(f *File) *AttrsWalk {
