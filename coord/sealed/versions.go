@@ -180,8 +180,8 @@ func (x *Index) confirmVersions(ctx context.Context, pins []share.Indexed) (conf
 	return confirmed
 }
 
-// confirmOpened is confirmVersions for contents that are open already. It also leaves out those whose current version is for
-// other readers, and fails if that can't be opened now.
+// confirmOpened asks the group for the current version of each opened content, and opens that version. It leaves out a content
+// that this peer may no longer read. It fails if the keys of a current version can't be downloaded.
 func (x *Index) confirmOpened(ctx context.Context, found []share.Indexed) (confirmed []share.Indexed, _ error) {
 	for _, p := range found {
 		known := p
