@@ -159,6 +159,10 @@ func (d *renamedDirs) listApplied() []catalog.Exclusion {
 // FindEarlierPath returns the path under which the exclusion of a directory was remembered before it was moved, or "".
 func FindEarlierPath(c *catalog.Catalog, dir string) string {
 	d := newRenamedDirs(c, Query{})
+	if d == nil {
+		return ""
+	}
+
 	binding, ended := d.find(spelling.Real(dir))
 	for _, e := range slices.Concat(binding, ended) {
 		return e.Share
