@@ -91,7 +91,8 @@ func (d *RefusingDisk) resize(t *testing.T, size int64) {
 // Grow lets the disk store all that it accepts.
 func (d *RefusingDisk) Grow(t *testing.T) { d.resize(t, 200<<20) }
 
-// Flush writes as much of the cached data as the disk takes.
+// Flush writes as much of the cached data as the disk takes, and takes the errors of all writes that have failed. The system keeps
+// those for the whole disk, and for each file and directory.
 func (d *RefusingDisk) Flush(t *testing.T) {
 	t.Helper()
 	dir, err := os.Open(d.Dir)
@@ -100,6 +101,21 @@ func (d *RefusingDisk) Flush(t *testing.T) {
 	}
 	defer dir.Close()
 	unix.Syncfs(int(dir.Fd())) // fails if the disk is full
+
+	err = filepath.WalkDir(d.Dir, func(path string, _ fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		f, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		f.Sync()
+		return f.Close()
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 // DropFromCache removes the files in dir from the system's cache, so that they are read from the disk.
