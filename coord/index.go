@@ -25,13 +25,16 @@ const freshMax = 3 * time.Second
 // current version.
 func (c *Coord) Resolve(ctx context.Context, group string, name share.Name) ([]share.Indexed, error) {
 	return c.resolveInGroups(ctx, group, func(ctx context.Context, k Known) ([]share.Indexed, error) {
-		cl := c.Client(k.ID)
-		now, err := cl.readCurrent(ctx, name)
-		if err != nil {
-			return nil, err
-		}
-		return cl.describeVersions(k, now, cl.findNewestComplete(ctx, now))
+		return c.Client(k.ID).describeNewestComplete(ctx, k, name)
 	})
+}
+
+func (cl *Client) describeNewestComplete(ctx context.Context, k Known, name share.Name) ([]share.Indexed, error) {
+	now, err := cl.readCurrent(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return cl.describeVersions(k, now, cl.findNewestComplete(ctx, now))
 }
 
 // ResolveCurrent is like Resolve, but returns the version that the name is bound to, even if it has no copy.
@@ -62,17 +65,20 @@ func (c *Coord) ResolveKnown(ctx context.Context, group string, name share.Name)
 // ResolveVersions is like Resolve, but returns all versions that Client.Versions lists, for each group the newest first.
 func (c *Coord) ResolveVersions(ctx context.Context, group string, name share.Name) ([]share.Indexed, error) {
 	return c.resolveInGroups(ctx, group, func(ctx context.Context, k Known) ([]share.Indexed, error) {
-		cl := c.Client(k.ID)
-		versions, err := cl.Versions(ctx, name)
-		if err != nil {
-			return nil, err
-		}
-		list, err := cl.describeVersions(k, currentVersion{Freshness: versions.Freshness}, versions.List...)
-		for i := range list {
-			list[i].Copies, list[i].Silent = decodeMemberIDs(versions.List[i].Copies), decodeMemberIDs(versions.Silent)
-		}
-		return list, err
+		return c.Client(k.ID).describeAllVersions(ctx, k, name)
 	})
+}
+
+func (cl *Client) describeAllVersions(ctx context.Context, k Known, name share.Name) ([]share.Indexed, error) {
+	versions, err := cl.Versions(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	list, err := cl.describeVersions(k, currentVersion{Freshness: versions.Freshness}, versions.List...)
+	for i := range list {
+		list[i].Copies, list[i].Silent = decodeMemberIDs(versions.List[i].Copies), decodeMemberIDs(versions.Silent)
+	}
+	return list, err
 }
 
 // describeVersions converts versions for package share. If now has a version, they stand in for that one.

@@ -116,6 +116,44 @@ const othersMax = 1500 * time.Millisecond
 // version that has a complete copy.
 func (x *Index) Resolve(ctx context.Context, group string, name share.Name) ([]share.Indexed, error) {
 	pins, listErr := x.sealedPins(ctx, group)
+	if found, err := x.resolveAmong(ctx, group, pins, name); !errors.Is(err, errNotSealed) {
+		return found, err
+	}
+
+	all, missed, missing := x.cfg.Coord.ResolveOrListMissed(ctx, group, name, selectMissedPins(pins))
+	if len(missed) > 0 {
+		if found, err := x.resolveAmong(ctx, group, slices.DeleteFunc(missed, isNoDir), name); !errors.Is(err, errNotSealed) {
+			return found, err
+		}
+		all, missing = x.cfg.Coord.Resolve(ctx, group, name)
+	}
+
+	if errors.Is(missing, share.ErrNotFound) && listErr != nil {
+		missing = fmt.Errorf("%w, but this device does not know all of its encrypted pins now", missing)
+	}
+	return all, missing
+}
+
+// selectMissedPins selects the names of sealed directories that a list lacks.
+func selectMissedPins(pins []share.Indexed) coord.Missed {
+	listed := map[[2]string]bool{}
+	for _, p := range pins {
+		listed[[2]string{p.Group, string(p.Name)}] = true
+	}
+
+	isMissed := func(group string, name share.Name) bool {
+		return IsSealed(string(name)) && !listed[[2]string{group, string(name)}]
+	}
+	return coord.Missed{Prefix: seal.PinPrefix, Match: isMissed}
+}
+
+func isNoDir(p share.Indexed) bool { return p.Kind != share.KindDir }
+
+// errNotSealed means that none of some sealed directories has a name.
+var errNotSealed = errors.New("no encrypted pin has this name")
+
+// resolveAmong is the part of Resolve that looks into sealed directories. Only after errNotSealed may a group be asked for the name.
+func (x *Index) resolveAmong(ctx context.Context, group string, pins []share.Indexed, name share.Name) ([]share.Indexed, error) {
 	if found := x.openSecondName(ctx, pins, name); len(found) > 0 {
 		return found, nil
 	}
@@ -151,11 +189,7 @@ func (x *Index) Resolve(ctx context.Context, group string, name share.Name) ([]s
 	case err != nil:
 		return nil, err
 	}
-	all, missing := x.cfg.Coord.Resolve(ctx, group, name)
-	if errors.Is(missing, share.ErrNotFound) && listErr != nil {
-		missing = fmt.Errorf("%w, but this device does not know all of its encrypted pins now", missing)
-	}
-	return all, missing
+	return nil, errNotSealed
 }
 
 // findOtherOwnersPins returns the sealed contents of other owners with this name. It returns nothing if an ordinary pin
@@ -514,10 +548,12 @@ func (x *Index) Verify(ctx context.Context, p share.Indexed, progress func(int64
 // so that they can be unpinned even if no member has them any more.
 func (x *Index) PinOf(ctx context.Context, group string, name share.Name) (pin share.Name, ok bool, err error) {
 	pins, _ := x.sealedPins(ctx, group) // if the list is incomplete, the group answers
-	found, err := x.filterOwnerPins(pins, name)
-	if err == nil && len(found) == 0 {
-		found, err = x.findOtherOwnersPins(ctx, group, pins, name)
+	found, err := x.findPinsCalled(ctx, group, pins, name)
+	if err == nil && len(found) == 0 && !x.hasUnsealedPin(ctx, group, name) {
+		_, missed, _ := x.cfg.Coord.ResolveOrListMissed(ctx, group, name, selectMissedPins(pins)) // the caller meets the error again
+		found, err = x.findPinsCalled(ctx, group, slices.DeleteFunc(missed, isNoDir), name)
 	}
+
 	switch {
 	case len(found) == 0:
 		return "", false, err
@@ -527,6 +563,15 @@ func (x *Index) PinOf(ctx context.Context, group string, name share.Name) (pin s
 		return found[0].Sealed.Pin, true, nil
 	}
 	return found[0].Name, true, nil
+}
+
+// findPinsCalled returns the pins of this peer's owner that have a name, unopened, or else those of others, opened.
+func (x *Index) findPinsCalled(ctx context.Context, group string, pins []share.Indexed, name share.Name) ([]share.Indexed, error) {
+	own, err := x.filterOwnerPins(pins, name)
+	if err != nil || len(own) > 0 {
+		return own, err
+	}
+	return x.findOtherOwnersPins(ctx, group, pins, name)
 }
 
 // readersWithSelf returns the readers of a content that this peer seals, sorted.

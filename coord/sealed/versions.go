@@ -15,15 +15,19 @@ import (
 // Versions is like Resolve, but returns all versions of the name, for each group the newest first. Sealed versions that
 // this peer can't open have Indexed.Unopened. The versions of namesakes follow.
 func (x *Index) Versions(ctx context.Context, group string, name share.Name) ([]share.Indexed, error) {
-	pins, isOwn, err := x.findSealedPins(ctx, group, name)
-	if err != nil {
-		return nil, err
+	pins, _ := x.sealedPins(ctx, group) // if the list is incomplete, the group answers
+	if found, err := x.listVersionsAmong(ctx, group, pins, name); !errors.Is(err, errNotSealed) {
+		return found, err
 	}
-	if len(pins) > 0 {
-		found, err := x.openVersionsOf(ctx, pins, name, isOwn)
-		return append(found, x.listReadableNamesakes(ctx, group, name)...), err
+
+	all, missed, missing := x.cfg.Coord.ResolveVersionsOrListMissed(ctx, group, name, selectMissedPins(pins))
+	if len(missed) > 0 {
+		if found, err := x.listVersionsAmong(ctx, group, slices.DeleteFunc(missed, isNoDir), name); !errors.Is(err, errNotSealed) {
+			return found, err
+		}
+		all, missing = x.cfg.Coord.ResolveVersions(ctx, group, name)
 	}
-	all, missing := x.cfg.Coord.ResolveVersions(ctx, group, name)
+
 	if len(all) > 0 {
 		return append(all, x.listSealedNamesakes(ctx, group, name)...), missing
 	}
@@ -31,6 +35,20 @@ func (x *Index) Versions(ctx context.Context, group string, name share.Name) ([]
 		return found, nil
 	}
 	return nil, missing
+}
+
+// listVersionsAmong is resolveAmong for Versions.
+func (x *Index) listVersionsAmong(ctx context.Context, group string, pins []share.Indexed, name share.Name) ([]share.Indexed, error) {
+	pins, isOwn, err := x.findSealedPins(ctx, group, pins, name)
+	if err != nil {
+		return nil, err
+	}
+	if len(pins) == 0 {
+		return nil, errNotSealed
+	}
+
+	found, err := x.openVersionsOf(ctx, pins, name, isOwn)
+	return append(found, x.listReadableNamesakes(ctx, group, name)...), err
 }
 
 // ListOnceSealed returns the groups and names of the sealed directories that this peer has ever pinned for a name. Members keep
@@ -102,8 +120,7 @@ func (x *Index) HasLocked(ctx context.Context, group string) bool {
 }
 
 // findSealedPins returns the sealed directories, unopened, that Resolve would consider for a name.
-func (x *Index) findSealedPins(ctx context.Context, group string, name share.Name) (found []share.Indexed, isOwn bool, _ error) {
-	pins, _ := x.sealedPins(ctx, group) // if the list is incomplete, the group answers
+func (x *Index) findSealedPins(ctx context.Context, group string, pins []share.Indexed, name share.Name) (found []share.Indexed, isOwn bool, _ error) {
 	own, err := x.filterOwnerPins(pins, name)
 	if err != nil || len(own) > 0 {
 		return preferMainNames(own), true, err

@@ -219,3 +219,26 @@ func TestSealedNameIsCurrentOnAMemberThatHasJustStarted(t *testing.T) {
 		w.expectText(bob, "docs/a.txt", "second")
 	})
 }
+
+// Otherwise the member would ask the leader for the plain name, which the group must not learn.
+func TestMemberThatHasJustStartedFindsANewSealedName(t *testing.T) {
+	testset.Slow(t)
+	for _, line := range []string{"get @office/docs", "get docs", "get @office/docs/a.txt", "get @office/docs --at 10s", "pins docs"} {
+		t.Run(line, func(t *testing.T) {
+			tellStory(t, func(w *world) {
+				ann := w.addServer("ann")
+				bob := w.addServer("bob")
+				w.createGroup(ann)
+				w.expect(bob, exitDone, "group join --no-store "+w.invite(ann, "--role reader"))
+				w.expect(bob, exitDone, "stop")
+
+				w.saveFile(ann, "docs/a.txt", "first")
+				w.expect(ann, exitDone, "pin docs --wait --replicas 1 --sealed --recovery-file words --reader "+bob.id)
+				time.Sleep(time.Minute) // the leader calls an absent member less and less often
+
+				w.launchDaemon(bob)
+				w.expect(bob, exitDone, line, `docs|a\.txt`)
+			})
+		})
+	}
+}
