@@ -175,17 +175,31 @@ func explainUnusableHome(dir string, err error) error {
 	return fmt.Errorf("%w: %s: %w", ErrUnusable, dir, err)
 }
 
+// formatBytesMax is far more than a format file has.
+const formatBytesMax = 1 << 10
+
+// readFormatFile also works on Windows while another process renames the file into place, which os.ReadFile does not.
+func readFormatFile(path string) ([]byte, error) {
+	f, err := osfile.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+
+	return io.ReadAll(io.LimitReader(f, formatBytesMax))
+}
+
 // readAndCheckFormat returns the format of the data directory, or 0 if it has no format file yet. It refuses a
 // newer format, and a directory that is used for something else.
 func readAndCheckFormat(dir string) (int, error) {
 	path := filepath.Join(dir, formatFile)
-	data, err := os.ReadFile(path)
+	data, err := readFormatFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		refusal := checkUsableAsHome(dir)
 		if refusal == nil {
 			return 0, nil
 		}
-		data, err = os.ReadFile(path) // the files may be those of another process, which has just made the data directory
+		data, err = readFormatFile(path) // the files may be those of another process, which has just made the data directory
 		if err != nil {
 			return 0, refusal
 		}
