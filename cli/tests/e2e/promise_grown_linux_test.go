@@ -347,7 +347,7 @@ func (a *actor) find(words string) {
 		got = a.run("find " + words)
 		keys := ""
 		for _, e := range got.events {
-			keys += fmt.Sprint(e["why_keys"])
+			keys += fmt.Sprint(e["why_keys"], e["key"]) // a search without results has the keys in its notes
 		}
 		return !strings.Contains(keys, "search.unfinished") && !strings.Contains(keys, "search.busy")
 	})
