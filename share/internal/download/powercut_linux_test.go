@@ -36,9 +36,7 @@ func newCutDisk(t *testing.T, options ...string) *cutDisk {
 	}
 	t.Cleanup(func() { // runs after the cleanup of the peers, which is registered later
 		if d.mounted {
-			if out, err := exec.Command("umount", d.dir).CombinedOutput(); err != nil {
-				t.Errorf("umount: %v: %s", err, out)
-			}
+			d.unmount(t)
 		}
 	})
 	d.mount(t)
@@ -51,6 +49,21 @@ func (d *cutDisk) mount(t *testing.T) {
 		t.Skipf("mounting is not allowed here: %v: %s", err, out)
 	}
 	d.mounted = true
+}
+
+// unmount fails the test if a peer has left a file of the disk open. The disk may still be busy, because a command that
+// another test starts has all open files of this process for a moment.
+func (d *cutDisk) unmount(t *testing.T) {
+	t.Helper()
+	descriptors, _ := filepath.Glob("/proc/self/fd/*") // the pattern is valid
+	for _, descriptor := range descriptors {
+		if path, _ := os.Readlink(descriptor); strings.HasPrefix(path+"/", d.dir+"/") {
+			t.Errorf("%s is still open", path)
+		}
+	}
+
+	mustRun(t, "umount", "--lazy", d.dir)
+	d.mounted = false
 }
 
 // sync writes everything to the disk.
@@ -98,10 +111,7 @@ func (d *cutDisk) cut(t *testing.T) {
 // old state.
 func (d *cutDisk) back(t *testing.T) {
 	t.Helper()
-	if out, err := exec.Command("umount", d.dir).CombinedOutput(); err != nil {
-		t.Fatal(errors.New(string(out)), err)
-	}
-	d.mounted = false
+	d.unmount(t)
 	next := filepath.Join(t.TempDir(), "image")
 	if out, err := exec.Command("cp", "--sparse=always", d.image, next).CombinedOutput(); err != nil {
 		t.Fatal(errors.New(string(out)), err)
