@@ -36,6 +36,7 @@ type Chromium struct {
 	logged   []string                // other messages on the console
 	opened   []string                // origins passed to Open, to which requests are allowed
 	asked    []string                // observed requests: method and URL
+	waiting  map[string]string       // requests whose answer is not complete, by their ID
 	loaded   chan struct{}           // receives a token after each page load
 	saved    chan struct{}           // receives a token after each download
 	choosing chan int                // receives the node of each file input whose dialog was intercepted
@@ -89,7 +90,8 @@ func StartChromiumIn(t testing.TB, netns string, flags ...string) *Chromium {
 	}
 	toChild.Close()
 	fromChild.Close()
-	b := &Chromium{T: t, pid: c.Process.Pid, to: to, answers: map[int]chan cdpMessage{}, loaded: make(chan struct{}, 16), saved: make(chan struct{}, 16), leaving: make(chan struct{}, 16),
+	b := &Chromium{T: t, pid: c.Process.Pid, to: to, answers: map[int]chan cdpMessage{}, waiting: map[string]string{},
+		loaded: make(chan struct{}, 16), saved: make(chan struct{}, 16), leaving: make(chan struct{}, 16),
 		choosing: make(chan int, 16)}
 	var reading sync.WaitGroup
 	reading.Go(func() { b.read(from) })
@@ -172,6 +174,7 @@ func (b *Chromium) handle(m cdpMessage) {
 		ExceptionDetails json.RawMessage
 		Entry            struct{ Level, Text, URL string }
 		DocumentURL      string
+		RequestID        string
 		BackendNodeID    int
 		Request          struct{ Method, URL string }
 	}
@@ -191,9 +194,12 @@ func (b *Chromium) handle(m cdpMessage) {
 		}
 	case "Network.requestWillBeSent":
 		b.asked = append(b.asked, p.Request.Method+" "+p.Request.URL)
+		b.waiting[p.RequestID] = p.Request.Method + " " + p.Request.URL
 		if !MayRequest(b.opened, p.DocumentURL, p.Request.URL) {
 			b.problems = append(b.problems, "request to "+p.Request.URL+" from "+p.DocumentURL)
 		}
+	case "Network.loadingFinished", "Network.loadingFailed":
+		delete(b.waiting, p.RequestID)
 	case "Page.javascriptDialogOpening":
 		if p.Type == "beforeunload" {
 			b.leaving <- struct{}{}

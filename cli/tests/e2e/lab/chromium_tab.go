@@ -4,6 +4,8 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 )
@@ -165,8 +167,9 @@ func (b *Chromium) Await(what, condition string) {
 	if body, ok := awaitCondition(b.Eval, condition); !ok {
 		b.mu.Lock()
 		asked := strings.Join(b.asked[max(0, len(b.asked)-10):], "\n")
+		waiting := strings.Join(slices.Sorted(maps.Values(b.waiting)), "\n")
 		b.mu.Unlock()
-		b.T.Fatalf("waited in vain for %s; the page says:\n%s\nit asked last:\n%s\n%s", what, body, asked, b.ProblemsSoFar())
+		b.T.Fatalf("waited in vain for %s; the page says:\n%s\nit asked last:\n%s\nit waits for:\n%s\n%s", what, body, asked, waiting, b.ProblemsSoFar())
 	}
 }
 
