@@ -8,23 +8,24 @@ import (
 
 	"github.com/p2pshare/p2pshare/coord/internal/state/pinset"
 	"github.com/p2pshare/p2pshare/share"
+	"github.com/p2pshare/p2pshare/share/content"
 	"golang.org/x/sync/errgroup"
 )
 
-// A member's own state is old until the leader has reached it. So a name that it does not know may belong to a sealed pin that it
-// has missed, and the group must not learn such a name.
+// A member's own state is old until the leader has reached it. So a name that it does not know may belong to a sealed pin or
+// version that it has missed, and the group must not learn such a name.
 
 // missedParallel is the number of missed names that are looked up at the same time.
 const missedParallel = 8
 
-// Missed selects the names that a caller has not seen.
+// Missed selects the versions that a caller has not seen.
 type Missed struct {
 	Prefix share.Name
-	Match  func(group string, name share.Name) bool // is asked only about names with the prefix
+	Match  func(group string, name share.Name, id content.ID) bool // is asked only about names with the prefix
 }
 
-// ResolveOrListMissed is like Resolve. But if this member does not know the name in a group that has missed names, it returns
-// their pins, and does not ask that group for the name.
+// ResolveOrListMissed is like Resolve. But if this member does not know the name in a group that has missed versions, it
+// returns their pins, and does not ask that group for the name.
 func (c *Coord) ResolveOrListMissed(ctx context.Context, group string, name share.Name, m Missed) (found, missed []share.Indexed, _ error) {
 	return c.askOrListMissed(ctx, group, name, m, (*Client).describeNewestComplete)
 }
@@ -68,7 +69,7 @@ func (cl *Client) lacksInOwnState(name share.Name) (lacks bool) {
 
 // listMissedPins returns the pins as the leader has them now.
 func (cl *Client) listMissedPins(ctx context.Context, k Known, m Missed) ([]share.Indexed, error) {
-	names, err := cl.listRecentNames(ctx, m.Prefix)
+	names, err := cl.listRecentNames(ctx, k, m)
 	if err != nil {
 		return nil, err
 	}
@@ -76,17 +77,13 @@ func (cl *Client) listMissedPins(ctx context.Context, k Known, m Missed) ([]shar
 	pins := make([][]share.Indexed, len(names))
 	var g errgroup.Group
 	g.SetLimit(missedParallel)
-	for i, text := range names {
-		name, err := share.ParseName(text)
-		if err != nil || !m.Match(k.Name, name) {
-			continue
-		}
+	for i, name := range names {
 		g.Go(func() error {
 			now, err := cl.readCurrent(ctx, name)
 			if errors.Is(err, ErrNotFound) {
 				return nil
 			}
-			if err == nil {
+			if err == nil && m.Match(k.Name, name, now.Version.ID) {
 				pins[i], err = cl.describeVersions(k, now, now.Version)
 			}
 			return err
@@ -97,11 +94,13 @@ func (cl *Client) listMissedPins(ctx context.Context, k Known, m Missed) ([]shar
 	return slices.Concat(pins...), err
 }
 
-// listRecentNames returns the names with a prefix that this member's state has, and those that the group has changed since.
-func (cl *Client) listRecentNames(ctx context.Context, prefix share.Name) (names []string, _ error) {
-	own, index := cl.listOwnNames(prefix)
+// listRecentNames returns the missed names of this member's state, and all names with the prefix that the group has changed since.
+func (cl *Client) listRecentNames(ctx context.Context, k Known, m Missed) (names []share.Name, _ error) {
+	own, index := cl.listOwnNames(m.Prefix)
 	for _, b := range own {
-		names = append(names, b.Name)
+		if name, err := share.ParseName(b.Name); err == nil && m.Match(k.Name, name, b.ID) {
+			names = append(names, name)
+		}
 	}
 
 	fresh, cancel := context.WithTimeout(ctx, freshMax)
@@ -113,8 +112,8 @@ func (cl *Client) listRecentNames(ctx context.Context, prefix share.Name) (names
 		if err != nil {
 			return nil, err
 		}
-		if strings.HasPrefix(change.Subject, string(prefix)) {
-			names = append(names, change.Subject)
+		if name, err := share.ParseName(change.Subject); err == nil && strings.HasPrefix(change.Subject, string(m.Prefix)) {
+			names = append(names, name)
 		}
 	}
 

@@ -134,15 +134,15 @@ func (x *Index) Resolve(ctx context.Context, group string, name share.Name) ([]s
 	return all, missing
 }
 
-// selectMissedPins selects the names of sealed directories that a list lacks.
+// selectMissedPins selects the sealed directories that a list lacks. A new version of a listed one may have new readers.
 func selectMissedPins(pins []share.Indexed) coord.Missed {
-	listed := map[[2]string]bool{}
+	listed := map[[2]string]content.ID{}
 	for _, p := range pins {
-		listed[[2]string{p.Group, string(p.Name)}] = true
+		listed[[2]string{p.Group, string(p.Name)}] = p.ID
 	}
 
-	isMissed := func(group string, name share.Name) bool {
-		return IsSealed(string(name)) && !listed[[2]string{group, string(name)}]
+	isMissed := func(group string, name share.Name, id content.ID) bool {
+		return IsSealed(string(name)) && listed[[2]string{group, string(name)}] != id
 	}
 	return coord.Missed{Prefix: seal.PinPrefix, Match: isMissed}
 }

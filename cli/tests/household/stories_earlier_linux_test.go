@@ -242,3 +242,28 @@ func TestMemberThatHasJustStartedFindsANewSealedName(t *testing.T) {
 		})
 	}
 }
+
+// The member knows the pin, but only a version that it may not read.
+func TestMemberThatHasJustStartedKnowsThatItIsANewReader(t *testing.T) {
+	testset.Slow(t)
+	for _, line := range []string{"get @office/docs", "get docs", "pins docs"} {
+		t.Run(line, func(t *testing.T) {
+			tellStory(t, func(w *world) {
+				ann := w.addServer("ann")
+				bob := w.addServer("bob")
+				w.createGroup(ann)
+				w.saveFile(ann, "docs/a.txt", "first")
+				w.expect(ann, exitDone, "pin docs --wait --replicas 1 --sealed --recovery-file words --reader none")
+				w.expect(bob, exitDone, "group join --no-store "+w.invite(ann, "--role reader"))
+				time.Sleep(settleTime)
+				w.expect(bob, exitDone, "stop")
+
+				w.expect(ann, exitDone, "pin docs --wait --replicas 1 --sealed --replace --reader "+bob.id)
+				time.Sleep(time.Minute) // the leader calls an absent member less and less often
+
+				w.launchDaemon(bob)
+				w.expect(bob, exitDone, line, `docs`)
+			})
+		})
+	}
+}
