@@ -285,6 +285,7 @@ func TestTwinsOfSentOffersStay(t *testing.T) {
 
 	row := transferRow("#offers", id)
 	w.ann.turn().Await("the row", row)
+	w.ann.turn().Await("the newest row, which closes the one before it", transferRow("#offers", last))
 	w.ann.b.Run(row + `.querySelector('.toggle[aria-expanded=false]')?.click()`)
 	w.check(transferStates{"offers " + id: "waiting for many"}, w.press(row, "Let several people"))
 	w.check(transferStates{"offers " + id: "ended"}, w.press(row, "Cancel"))
