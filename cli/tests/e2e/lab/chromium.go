@@ -36,7 +36,7 @@ type Chromium struct {
 	logged   []string                // other messages on the console
 	opened   []string                // origins passed to Open, to which requests are allowed
 	asked    []string                // observed requests: method and URL
-	waiting  map[string]string       // requests whose answer is not complete, by their ID
+	waiting  map[string]string       // the requests that have not finished, by request ID
 	loaded   chan struct{}           // receives a token after each page load
 	saved    chan struct{}           // receives a token after each download
 	choosing chan int                // receives the node of each file input whose dialog was intercepted
