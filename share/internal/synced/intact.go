@@ -32,7 +32,8 @@ func (s *scan) forgetEnteredWrites() {
 // isEditedByProgram reports whether a program has written to a file since its record was made. The system also reports a write when
 // an update sets the time of a file, so the report proves nothing for such a file.
 func (s *scan) isEditedByProgram(local string, was state.LocalFile) bool {
-	return s.written[local] && was.Touched == 0
+	isWritten := s.written[local] || s.tree.IsWritten(local) // also since this scan began
+	return isWritten && was.Touched == 0
 }
 
 // findDoubtfulChanges sets foundFile.intact and keptTimeInEdit. It follows findSuccessors.

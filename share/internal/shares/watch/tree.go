@@ -122,6 +122,13 @@ func (t *Tree) Take() map[string]bool {
 	return taken
 }
 
+// IsWritten reports whether Take would return a path as written.
+func (t *Tree) IsWritten(local string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.changed[local]
+}
+
 // HasChanged reports whether match accepts one of the paths that Take would return.
 func (t *Tree) HasChanged(match func(local string) bool) bool {
 	t.mu.Lock()
