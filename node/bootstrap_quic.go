@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/sec"
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
+	"github.com/p2pshare/p2pshare/node/internal/self/netaddr"
 	"github.com/p2pshare/p2pshare/node/kit/patience"
 )
 
@@ -28,7 +29,7 @@ func (b *bootstrapper) identifyOverTCPOrQUIC(ctx context.Context, a ma.Multiaddr
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	overQUIC := peer.AddrInfo{Addrs: []ma.Multiaddr{a, a[:1].Encapsulate(ma.StringCast("/udp/" + a[1].Value() + "/quic-v1"))}}
+	overQUIC := peer.AddrInfo{Addrs: []ma.Multiaddr{a, netaddr.WithTransport(a, ma.P_UDP)}}
 	headStart, endHeadStart := patience.WithTimeout(ctx, quicAfter)
 	var trying sync.WaitGroup
 	if !manet.IsIPLoopback(a) && !b.Proxy.CoversAddr(a) {

@@ -122,6 +122,13 @@ func addLayoutsWithTwoAddrs(all map[string]func(*backbone) joinedNetwork) {
 			}
 		}
 	}
+
+	// Bob's connection to the server tells him no port that Ann can use, so he has to ask the server.
+	all["at home and port 443, Bob's NAT changes TCP ports"] = func(b *backbone) joinedNetwork {
+		n := all["at home and port 443"](b)
+		b.RunIn(n.bob.router, "nft", `insert rule inet nat leave oifname "eth0" meta l4proto tcp masquerade fully-random`)
+		return n
+	}
 }
 
 func TestAllWhoJoinAreOneNetwork(t *testing.T) {

@@ -270,10 +270,15 @@ func (s *observedAddrs) askRelaysForOwnAddr(ctx context.Context, transport int) 
 }
 
 // connectedRelays returns the connected relays. Each address consists of the IP address of the connection and the port
-// that the relay announces for the given transport.
+// that the relay announces for the given transport. A relay does not know a port that its router forwards under another number,
+// and announces nothing then. Such relays come last, with the port of the connection.
 func (s *observedAddrs) connectedRelays(transport int) []peer.AddrInfo {
-	var relays []peer.AddrInfo
-	store := s.host.Peerstore()
+	fits := func(a ma.Multiaddr) bool {
+		kind, _ := netaddr.PortOf(a)
+		return kind == transport && !netaddr.Relayed(a) && netaddr.DialClass(a) != netaddr.ClassOther
+	}
+
+	var relays, guessed []peer.AddrInfo
 	for _, c := range s.host.Network().Conns() {
 		p := c.RemotePeer()
 		at := c.RemoteMultiaddr()
@@ -282,12 +287,13 @@ func (s *observedAddrs) connectedRelays(transport int) []peer.AddrInfo {
 		if !mayBeOutside || !netaddr.Supports(s.host, p, relayProtocol) {
 			continue
 		}
-		for _, a := range store.Addrs(p) {
-			if kind, _ := netaddr.PortOf(a); kind == transport && !netaddr.Relayed(a) && netaddr.DialClass(a) != netaddr.ClassOther {
-				relays = append(relays, peer.AddrInfo{ID: p, Addrs: []ma.Multiaddr{netaddr.WithIP(a, ip)}})
-				break
-			}
+
+		announced := s.host.Peerstore().Addrs(p)
+		if i := slices.IndexFunc(announced, fits); i >= 0 {
+			relays = append(relays, peer.AddrInfo{ID: p, Addrs: []ma.Multiaddr{netaddr.WithIP(announced[i], ip)}})
+		} else if c.Stat().Direction == network.DirOutbound {
+			guessed = append(guessed, peer.AddrInfo{ID: p, Addrs: []ma.Multiaddr{netaddr.WithTransport(at, transport)}})
 		}
 	}
-	return relays
+	return append(relays, guessed...)
 }

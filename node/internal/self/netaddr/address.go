@@ -53,6 +53,15 @@ func WithIP(m ma.Multiaddr, ip netip.Addr) ma.Multiaddr {
 	return host.Encapsulate(rest)
 }
 
+// WithTransport returns the address with the host and port of a, but for plain TCP or for QUIC. transport is ma.P_TCP or ma.P_UDP.
+func WithTransport(a ma.Multiaddr, transport int) ma.Multiaddr {
+	_, port := PortOf(a)
+	if transport == ma.P_TCP {
+		return a[:1].Encapsulate(ma.StringCast("/tcp/" + port))
+	}
+	return a[:1].Encapsulate(ma.StringCast("/udp/" + port + "/quic-v1"))
+}
+
 // PortOf returns the transport of a plain TCP or UDP address, as multiaddr's protocol code, and its port.
 func PortOf(a ma.Multiaddr) (transport int, port string) {
 	if len(a) < 2 {
