@@ -29,11 +29,7 @@ func TestCodesWorkWithEarlierVersions(t *testing.T) {
 				map[string]*lab.Peer{"sender": ann, "receiver": bob}[old].Binary = os.Getenv(lab.EarlierVariable)
 				lab.WriteRandom(t, filepath.Join(ann.Dir, "photo.jpg"), 10*lab.KiB, "photo")
 				send, offered := ann.StartSend(t, "photo.jpg")
-				code := offered.Text("code")
-				if old == "sender" || bob.Binary == "" { // people type the short code that a terminal shows
-					code = code[:4] + strings.TrimLeft(code[4:], "0123456789")
-				}
-				bob.Must(t, "get", code)
+				bob.Must(t, "get", offered.Text("code"))
 				lab.CheckSame(t, filepath.Join(ann.Dir, "photo.jpg"), filepath.Join(bob.Dir, "photo.jpg"))
 				if code, _ := send.AwaitEvents(t); code != 0 {
 					t.Errorf("send: exit %d\n%s", code, send.Stderr)
@@ -43,8 +39,7 @@ func TestCodesWorkWithEarlierVersions(t *testing.T) {
 	}
 }
 
-// TestLeftCodesWorkWithEarlierVersions leaves a file at a holder in an IPFS network, for two receivers. They type the
-// short and the long form of the code, if it has both.
+// TestLeftCodesWorkWithEarlierVersions leaves a file at a holder in an IPFS network, for two receivers.
 func TestLeftCodesWorkWithEarlierVersions(t *testing.T) {
 	t.Parallel()
 	testset.Long(t, "waits for announcements")
@@ -70,11 +65,11 @@ func TestLeftCodesWorkWithEarlierVersions(t *testing.T) {
 			if code, _ := send.AwaitEvents(t); code != 0 {
 				t.Fatalf("send: exit %d\n%s", code, send.Stderr)
 			}
-			long := offered.Text("code")
-			if hasBoth := old == "sender"; (strings.Index(long, "-") == 6) != hasBoth {
-				t.Errorf("the code is %s; want six digits: %t", long, hasBoth)
+			code := offered.Text("code")
+			if strings.Index(code, "-") != 4 {
+				t.Errorf("the code is %s; want four digits", code)
 			}
-			for role, code := range map[string]string{"receiver": long, "other": long[:4] + long[strings.Index(long, "-"):]} {
+			for _, role := range []string{"receiver", "other"} {
 				peers[role].Must(t, "get", code)
 				lab.CheckSame(t, filepath.Join(ann.Dir, "photo.jpg"), filepath.Join(peers[role].Dir, "photo.jpg"))
 			}
