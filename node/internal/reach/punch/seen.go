@@ -270,8 +270,8 @@ func (s *observedAddrs) askRelaysForOwnAddr(ctx context.Context, transport int) 
 }
 
 // connectedRelays returns the connected relays. Each address consists of the IP address of the connection and the port
-// that the relay announces for the given transport. A relay does not know a port that its router forwards under another number,
-// and announces nothing then. Such relays come last, with the port of the connection.
+// that the relay announces for the given transport. A relay announces no public address if its router forwards another port to it,
+// such as 443. For such a relay, the address has the port that this peer has dialled. These guesses come last.
 func (s *observedAddrs) connectedRelays(transport int) []peer.AddrInfo {
 	fits := func(a ma.Multiaddr) bool {
 		kind, _ := netaddr.PortOf(a)

@@ -122,7 +122,7 @@ func (t *Tree) Take() map[string]bool {
 	return taken
 }
 
-// IsWritten reports whether Take would return a path as written.
+// IsWritten reports whether a program has written to a path since the last call of Take.
 func (t *Tree) IsWritten(local string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
